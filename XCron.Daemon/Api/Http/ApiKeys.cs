@@ -74,7 +74,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         if (keys.SignIn is null || needed == ApiRole.None)
             return default;
         // A valid API key takes precedence over a token.
-        if (Find(request, keys.Valid) is not null)
+        if (FindInHeaders(request, keys.Valid) is not null)
             return default;
         return TokenOf(request.Headers) is { } token ? CheckAsync(request, keys.SignIn, token) : default;
     }
@@ -120,7 +120,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     public Identity? Find(HttpRequest request)
     {
         var keys = KeysOf(request);
-        if (Find(request, keys.Valid) is { } key)
+        if (FindInHeaders(request, keys.Valid) is { } key)
             return key.Holder;
         return keys.SignIn is null ? null : request.HttpContext.Features.Get<CheckedToken>()?.Holder;
     }
@@ -148,7 +148,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
 
         // The console first asks without a key, so a request is logged only if it has a key.
         if (BearerOf(request.Headers) is not null || request.Headers.ContainsKey(KeyHeader))
-            Refusals?.Write(request, Find(request, keys.Removed)?.Label);
+            Refusals?.Write(request, FindInHeaders(request, keys.Removed)?.Label);
         return NoneFits;
     }
 
@@ -160,8 +160,8 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         _replaced is null ? _first : request.HttpContext.Features.Get<KeySet>() ?? _first;
 
     /// <summary>Check both headers, because a proxy can use one of them for its own purposes.</summary>
-    private static ApiKeyHash? Find(HttpRequest request, ApiKeyHash[] keys) =>
-        Find(BearerOf(request.Headers), keys) ?? Find(request.Headers[KeyHeader], keys);
+    private static ApiKeyHash? FindInHeaders(HttpRequest request, ApiKeyHash[] keys) =>
+        FindByHash(BearerOf(request.Headers), keys) ?? FindByHash(request.Headers[KeyHeader], keys);
 
     /// <param name="client">The address of the client. Null if the request did not come over a network.</param>
     private static ApiError? RefuseStranger(IPAddress? client)
@@ -187,7 +187,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     }
 
     /// <remarks>Compares all bytes of all keys, so that the time does not reveal anything.</remarks>
-    private static ApiKeyHash? Find(string? key, ApiKeyHash[] keys)
+    private static ApiKeyHash? FindByHash(string? key, ApiKeyHash[] keys)
     {
         if (string.IsNullOrEmpty(key))
             return null;

@@ -40,6 +40,8 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
 
         // A task that cannot be planned must not keep the others paused, so its exception is thrown at the end.
         InvalidDataException? failure = null;
+
+        // PauseEnds also has the tasks with a dismissal to finish, even if their pause goes on.
         foreach (var ids in state.Tasks.PauseEnds.Until(nowMs, int.MaxValue).Chunk(MaxTasks))
         {
             var batch = new Batch();

@@ -106,6 +106,9 @@ internal sealed class PlanView(Invocation cli)
 
     private static string? TextOf(JsonElement? value) => value is { } json ? TomlText.Compact(json) : null;
 
+    /// <summary>Whether the path is a body or a part of one, such as callback.body.amount.</summary>
+    private static bool IsInBody(string path) => ApplyFile.IsBody(string.Join('.', path.Split('.').Take(2)));
+
     private void ShowHeader(string field, bool wasThere, bool isThere) => Line(Indent, (wasThere, isThere) switch
     {
         (false, true) => Styled.Green($"+ {field} = (hidden)"),
@@ -145,7 +148,7 @@ internal sealed class PlanView(Invocation cli)
     {
         "start_at" or "end_at" => TomlText.Time(value, cli.Times),
         "callback.expect" when value.ValueKind == JsonValueKind.String => FileValue.Quote(value.GetString()!),
-        _ when ApplyFile.IsBody(string.Join('.', path.Split('.').Take(2))) => TomlText.Compact(value),
+        _ when IsInBody(path) => TomlText.Compact(value),
         _ => value.ValueKind == JsonValueKind.String ? FileValue.Quote(value.GetString()!) : TomlText.Compact(value),
     };
 

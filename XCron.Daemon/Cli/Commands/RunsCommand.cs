@@ -61,16 +61,22 @@ internal static class RunsCommand
                 run.RunId is null ? Words.Nothing : Styled.Dim(run.RunId),
                 run.Worker,
                 Words.Join(
-                    "; ", run.OwnBody ? "own body" : null, run.Why, run.Missed > 1 ? SpanOf(cli, run) : null,
-                    run.Detail, run.Status == "ok" && run.Answer != run.Message ? run.Answer : null,
-                    cli.NextAttempt(run.NextAttemptTime, time => cli.Cell(time).Text) is { } next
-                        ? $"next attempt {next}"
-                        : null));
+                    "; ",
+                    run.OwnBody ? "own body" : null,
+                    run.Why,
+                    run.Missed > 1 ? SpanOf(cli, run) : null,
+                    run.Detail,
+                    run.Status == "ok" && run.Answer != run.Message ? run.Answer : null,
+                    NextAttemptOf(cli, run)));
         }
 
         return table;
     }
 
+    private static string? NextAttemptOf(Invocation cli, TaskRunResponse run) =>
+        cli.NextAttempt(run.NextAttemptTime, time => cli.Cell(time).Text) is { } next ? $"next attempt {next}" : null;
+
+    /// <summary>For a row that stands for several missed times.</summary>
     private static string SpanOf(Invocation cli, RunResponse run) =>
         $"{Words.Count(run.Missed, "run")} until {cli.Cell(run.MissedUntil).Text}";
 
@@ -120,6 +126,8 @@ internal static class RunsCommand
                 maybeBlocked.Add(run);
         });
         table.WriteTo(cli.Terminal);
+
+        // A single task shows its own holdup. In a list of all tasks, the holdups are looked up for the noted runs.
         foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, maybeBlocked))
             cli.Terminal.Note(Styled.Yellow(holdup.Describe(cli.Times, task?.TaskId)));
         if (runIdWithLog is not null && isForPeople)

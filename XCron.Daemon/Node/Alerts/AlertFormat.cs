@@ -62,15 +62,14 @@ internal static partial class AlertFormat
 
     private static string ErrorOf(AlertAddress to, CallbackAnswer answer)
     {
-        var error = !answer.IsOk
-            ? answer.Text.Length == 0 ? answer.Error : $"{answer.Error}: {answer.Text}"
-            : to.Product switch
-            {
-                AlertProduct.Feishu => Refusal(answer.Text, "code", "StatusCode", "msg", "StatusMessage"),
-                AlertProduct.DingTalk or AlertProduct.WeCom =>
-                    Refusal(answer.Text, "errcode", "errcode", "errmsg", "errmsg"),
-                _ => "",
-            };
+        var error = to.Product switch
+        {
+            _ when !answer.IsOk => answer.Text.Length == 0 ? answer.Error : $"{answer.Error}: {answer.Text}",
+            AlertProduct.Feishu => Refusal(answer.Text, "code", "StatusCode", "msg", "StatusMessage"),
+            AlertProduct.DingTalk or AlertProduct.WeCom =>
+                Refusal(answer.Text, "errcode", "errcode", "errmsg", "errmsg"),
+            _ => "",
+        };
         error = PlainText.Of(to.Redact(error));
         return error.Length <= MaxErrorCharacters ? error : $"{RunEnding.Cut(error, MaxErrorCharacters - 1)}…";
     }
@@ -97,7 +96,7 @@ internal static partial class AlertFormat
         var text = Fit($"*{chat.Title(ChatText.OfSlack)}*", chat, MaxBytes, line => LineOf(line, ChatText.OfSlack));
 
         // Slack shows this in notifications. Mattermost shows nothing else, and reads it as Markdown with @mentions.
-        json.WriteString("text"u8, Fit(chat.Title(Inert), chat, MaxBytes, line => LineOf(line, Inert, bold: "")));
+        json.WriteString("text"u8, Fit(chat.Title(Strict), chat, MaxBytes, line => LineOf(line, Strict, bold: "")));
         json.WriteStartArray("blocks"u8);
         json.WriteStartObject();
         json.WriteString("type"u8, "section"u8);
@@ -108,11 +107,12 @@ internal static partial class AlertFormat
         json.WriteEndObject();
         json.WriteEndArray();
 
-        static string Inert(string text) => ChatText.EscapeForSlack(ChatText.Of(text));
+        // Harmless in Slack and in Mattermost. Unlike OfSlack, it also replaces angle brackets.
+        static string Strict(string text) => ChatText.EscapeForSlack(ChatText.Of(text));
 
         static string LineOf(AlertLine line, Func<string, string> inert, string bold = "*")
         {
-            var subject = SubjectOf(line, Inert);
+            var subject = SubjectOf(line, Strict);
             var text = TextOf(line, inert);
             return line.Link is null
                 ? $"• {bold}{subject}{bold} {text}"
@@ -254,6 +254,7 @@ internal static partial class AlertFormat
             ? $"- **{SubjectOf(line, ChatText.Of)}** {TextOf(line, ChatText.Of)}"
             : $"- [{SubjectOf(line, ChatText.Of)}]({line.Link}) {TextOf(line, ChatText.Of)}");
 
+    // The function inert keeps a text from becoming a mention, a link or markup. See ChatText.
     private static string SubjectOf(AlertLine line, Func<string, string> inert) =>
         Utf8Text.CutVisibly(inert(line.Subject), MaxSubjectBytes);
 
@@ -282,6 +283,10 @@ internal static partial class AlertFormat
         return text.ToString();
     }
 
+    /// <summary>
+    /// The error in a response body, or "" if its code is 0. The other parameters are the names of the JSON fields for
+    /// the code and the reason. Each has an older name, which is tried second.
+    /// </summary>
     private static string Refusal(string answer, string code, string oldCode, string text, string oldText)
     {
         try

@@ -38,7 +38,7 @@ internal sealed partial class MailAccount
     /// <summary>False for a relay without a password whose certificate cannot be checked.</summary>
     public required bool UsesStartTls { get; init; }
 
-    /// <returns>Null if it is no such address. The URL has a port, and neither user nor password.</returns>
+    /// <returns>Null if the text is no such address. Server has a port, and neither user nor password.</returns>
     public static (Uri Server, MailAccount Account)? Parse(string text)
     {
         if (Address().Match(text) is not { Success: true, Groups: var parts })
@@ -57,16 +57,26 @@ internal sealed partial class MailAccount
         };
 
         // The query may have only to, one from, and starttls=false. The last needs plain smtp without a user.
-        var isKnown = query.All(one => one.Key == "to" || (one.Key == "from" && one.Count() == 1)
+        var isQueryAllowed = query.All(one => one.Key == "to" || (one.Key == "from" && one.Count() == 1)
             || (one.Key == "starttls" && one.SequenceEqual(["false"]) && user.Length == 0 && scheme != SecureScheme));
-        var port = parts["port"].Success ? parts["port"].Value
-            : (scheme == SecureScheme ? 465 : user.Length > 0 ? 587 : 25).ToString(CultureInfo.InvariantCulture);
-        return isKnown && account.To.Count is > 0 and <= MaxRecipients
-            && account.To.Append(account.From).All(Mailbox().IsMatch)
-            && Uri.TryCreate($"{scheme}://{parts["host"]}:{port}/?{parts["query"]}", UriKind.Absolute, out var server)
+        var port = parts["port"].Success
+            ? parts["port"].Value
+            : DefaultPort(scheme, user).ToString(CultureInfo.InvariantCulture);
+        var isValid = isQueryAllowed && account.To.Count is > 0 and <= MaxRecipients
+            && account.To.Append(account.From).All(Mailbox().IsMatch);
+        if (!isValid)
+            return null;
+        return Uri.TryCreate($"{scheme}://{parts["host"]}:{port}/?{parts["query"]}", UriKind.Absolute, out var server)
             && server is { Port: > 0, HostNameType: not (UriHostNameType.Unknown or UriHostNameType.Basic) }
             ? (server, account)
             : null;
+    }
+
+    private static int DefaultPort(string scheme, string user)
+    {
+        if (scheme == SecureScheme)
+            return 465;
+        return user.Length > 0 ? 587 : 25;
     }
 
     /// <summary>A user is often an address, so its "@" need not be escaped.</summary>

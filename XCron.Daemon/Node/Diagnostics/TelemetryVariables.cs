@@ -59,6 +59,8 @@ internal sealed partial class TelemetryVariables
         // through a made-up parent that is marked as sampled. So use the sampler that it would apply to a root.
         if (_values.TryGetValue("OTEL_TRACES_SAMPLER", out var sampler))
             _values["OTEL_TRACES_SAMPLER"] = sampler.Replace("parentbased_", "", StringComparison.Ordinal);
+
+        // BSP is the batch processor for spans, and BLRP is that for log records.
         FitBatch("OTEL_BSP");
         FitBatch("OTEL_BLRP");
     }
@@ -129,8 +131,8 @@ internal sealed partial class TelemetryVariables
         if (!name.StartsWith(Prefix, StringComparison.Ordinal) || value.Length == 0)
             return;
 
-        // The variables of agents and of single languages have rules of their own.
-        var rule = Standard().IsMatch(name)
+        // Only the standard variables are checked. Others, such as OTEL_DOTNET_AUTO_..., are kept as they are.
+        var rule = StandardName().IsMatch(name)
             ? Array.Find(Rules, rule => name.EndsWith(rule.End, StringComparison.Ordinal))
             : null;
         value = rule is { IsWord: true } ? value.ToLowerInvariant() : value;
@@ -141,9 +143,12 @@ internal sealed partial class TelemetryVariables
     }
 
     [GeneratedRegex("^OTEL_(EXPORTER_OTLP|SDK|RESOURCE|TRACES|METRICS?|LOGS|BSP|BLRP)_|_LIMIT$")]
-    private static partial Regex Standard();
+    private static partial Regex StandardName();
 
-    /// <summary>The library refuses a batch that is larger than its queue, also the default batch.</summary>
+    /// <summary>
+    /// Gives the queue the size <see cref="MaxWaiting"/> if none is set, and lowers the batch size to at most that of
+    /// the queue. The library refuses a larger batch, even if that is its own default.
+    /// </summary>
     private void FitBatch(string processor)
     {
         const string DefaultBatch = "512";

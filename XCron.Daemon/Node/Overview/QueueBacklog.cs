@@ -12,20 +12,24 @@ namespace XCron.Daemon.Node.Overview;
 /// during one search, and status shows it. A run is "wanted" if the query selects its task, for example by team. The
 /// forecast uses all runs, because they share the queue. The counts and times cover only the wanted runs.
 /// </summary>
-/// <param name="lateByMs">A run that has waited since this time or longer is late.</param>
+/// <param name="lateByMs">Now minus late_after. A run that has waited since this time or longer is late.</param>
 internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long nowMs, long lateByMs)
 {
     /// <summary>A forecast beyond a year says nothing.</summary>
     private const double MaxForecastMs = 365 * 86_400_000.0;
 
-    // The recent rate of the queue, and from how many first attempts and successful retries it was measured. Null if
-    // the queue is paused, or the rate is not known.
+    // The recent rate of the queue, and from how many steps it was measured. A step is a first attempt, or a retry that
+    // succeeds. Null if the queue is paused, or the rate is not known.
     private readonly (long Steps, double PerSecond)? _rate = queue.Limits.IsPaused ? null : progress.Read(nowMs);
     private readonly List<FoundTask> _tasks = [];
 
     // The runs by their age and by the time to their deadline. Both are rounded, so that the groups stay few.
     private readonly Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> _groups = [];
+
+    // All runs that wait. Unlike Count, this includes all retries and the runs that are not wanted.
     private long _waiting;
+
+    // The failing runs of one-time tasks, and the wanted ones among them that have been failing for late_after.
     private long _retrying;
     private long _lateRetrying;
 

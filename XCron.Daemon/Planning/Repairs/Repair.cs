@@ -5,8 +5,9 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Planning.Repairs;
 
 /// <summary>
-/// What to do about a scheduled time: retry its run, make up for a run that it never had, wait, or do nothing. No
-/// repair gives the work another run id, so the service can still recognise a duplicate.
+/// What to do about a scheduled time: retry its run, make up for a run that it never had, wait, or do nothing. None
+/// of these gives the work another run id, so the service can still recognise a duplicate. A repetition with a new id
+/// is never the answer here.
 /// </summary>
 internal abstract record Repair
 {
@@ -33,7 +34,8 @@ internal abstract record Repair
     /// <summary>
     /// Whether calls about many runs leave the time out, because its work may be done. A task with max_attempts 1 would
     /// rather have no callback than two, so it is left out even if its work is only unknown. For other tasks, the
-    /// service can recognise a duplicate by its run id. They are left out only if the run would get a new id.
+    /// service can recognise a duplicate by its run id. They are left out only if the run would get a new id, that is,
+    /// without <paramref name="keepsId"/>.
     /// </summary>
     public static bool IsInDoubt(TaskRecord task, TimeAccount time, bool keepsId)
     {

@@ -41,13 +41,13 @@ internal sealed class Succession
 
     /// <param name="replaced">The task in the cluster. It must have no attempt under way.</param>
     /// <param name="chain">The replaced task and the steps before it.</param>
-    /// <param name="listed">The log of failures.</param>
+    /// <param name="failureLog">The log of failures.</param>
     /// <param name="dueTimesOf">The due times of a task's chain; null if it has none.</param>
     /// <param name="nowMs">The time of the restore.</param>
     /// <param name="version">The version in force.</param>
     public Succession(
-        TaskRecord replaced, IEnumerable<TaskRecord> chain, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf,
-        long nowMs, ClusterVersion version)
+        TaskRecord replaced, IEnumerable<TaskRecord> chain, IFailedRuns failureLog,
+        Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs, ClusterVersion version)
     {
         // Only the proposer runs this code, and the command carries the finished record. So no other node needs to know
         // the rule for lasting dismissals, and it can be used in any cluster version.
@@ -66,7 +66,7 @@ internal sealed class Succession
             }
         }
 
-        _replacedAccount = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
+        _replacedAccount = new TaskAccount(DebtRules.Carry(replaced, _version), failureLog);
         _replacedTimes = [.. _replacedAccount.Times.Select(_replacedAccount.At)];
         _dueTimesOf = dueTimesOf;
         _nowMs = nowMs;
@@ -101,21 +101,23 @@ internal sealed class Succession
 
         // If the task runs once a day, the two tasks may do the work of the same day at different hours.
         List<long> otherHours = [];
-        HashSet<long> duplicateDays = [];
+        HashSet<long> duplicateTimes = [];
         if (SettledRules.AreKeptBy(restored) && due is not null && zone is not null)
         {
             otherHours = OtherHours(due, zone);
-            duplicateDays = FindDuplicateDays(restored, due, zone);
+            duplicateTimes = FindDuplicateTimes(restored, due, zone);
         }
 
         restored = restored with { Taken = FindTaken(restored, due, otherHours) };
+
+        // A follower has no schedule of its own that could move past the taken times.
         restored = SkipTakenTimes(restored, restored.IsFollower ? null : due);
         restored = TakeSettled(restored, otherHours);
 
         // The times of the replaced task that are passed on. A time that the restored task has settled stays so.
         List<TimeAccount> times =
         [
-            .. _replacedTimes.Where(time => !duplicateDays.Contains(time.ScheduledMs)
+            .. _replacedTimes.Where(time => !duplicateTimes.Contains(time.ScheduledMs)
                 && restoredAccount.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
         ];
         restored = TakeDebts(restored, times.FindAll(static time => !time.HasOwnBody), due);
@@ -127,7 +129,8 @@ internal sealed class Succession
         if (maxRuns == 0 || restored.CountedRuns < maxRuns)
             return restored;
 
-        // The runs of both tasks together have reached max_runs.
+        // The runs of both tasks together have reached max_runs. No due time will come any more, so with lastMs 0 the
+        // debts that still wait for their run are dropped, whatever their time is.
         var withoutSchedule = restored with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 };
         return DebtRules.EndSchedule(withoutSchedule, lastMs: 0, _nowMs, _version);
     }
@@ -229,7 +232,7 @@ internal sealed class Succession
     /// The unsettled times of the replaced task that would give their day a second debt, because the restored task has
     /// that day at another hour.
     /// </summary>
-    private HashSet<long> FindDuplicateDays(TaskRecord restored, DueTimes due, Zone zone)
+    private HashSet<long> FindDuplicateTimes(TaskRecord restored, DueTimes due, Zone zone)
     {
         var restoredAccount =
             TaskAccount.WithoutFailureLog(restored with { Settled = SettledRules.Of(restored, [restored]) });
@@ -353,6 +356,8 @@ internal sealed class Succession
 
         var debts = restored.Ledger!.Debts.Where(debt => !IsLeftToReplaced(debt))
             .ToDictionary(static debt => debt.ScheduledMs);
+
+        // Times up to this one get no debt of their own: they are settled, or only counted among the older debts.
         var listedAfterMs = Math.Max(backupLedger.SettledUntilMs, backupLedger.OlderUntilMs);
         foreach (var time in times.Where(time => time.ScheduledMs > listedAfterMs))
         {

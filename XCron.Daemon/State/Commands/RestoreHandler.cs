@@ -10,8 +10,7 @@ namespace XCron.Daemon.State.Commands;
 /// <summary>
 /// Adds the items of a backup or an export: tasks, queues, calendars, failed runs and entries of the journal. Each item
 /// has its own result. An item that exists already changes nothing. A different item with the same id or name is
-/// refused, unless the command replaces that task. An old failed one-time task is one that is kept beyond its usual
-/// removal, only so that a person can still retry it.
+/// refused, unless the command replaces that task.
 /// <para>
 /// A command that replaces tasks lists the tasks that its proposer has read, in <c>Expected</c>. Such a command writes
 /// all its items or none.
@@ -82,8 +81,9 @@ internal static class RestoreHandler
             return Compare(task, known);
         var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
 
-        // If both tasks want the name, an old failed one-time task gives way. If that is the backup's task, it is left
-        // out, and that is no error. If it is the cluster's task (the holder), Displace removes it below.
+        // An old failed one-time task is kept beyond its usual removal, only so that a person can still retry it. It
+        // gives way if both tasks want the name. If it is the backup's task, it is left out, and that is no error. If
+        // it is the cluster's task (the holder), Displace removes it below.
         var isOldFailedOneTime = task.KeptUntilMs != 0;
         if (holder is not null && isOldFailedOneTime)
             return ResultCode.Unchanged;

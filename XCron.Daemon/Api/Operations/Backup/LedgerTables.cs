@@ -55,9 +55,9 @@ internal static class LedgerTables
             .WrittenIf(one => one.Debt.Work != Work.None);
 
     public static LineTable<SettledTimesMessage> Settled { get; } = new LineTable<SettledTimesMessage>("settled_times.")
-        .List("done", SettledTimes.MaxDone, Row("settled_times.done."), one => one.Done)
-        .List("dismissed", SettledTimes.MaxDismissed, Row("settled_times.dismissed."), one => one.Dismissed)
-        .List("extra", SettledTimes.MaxExtra, Row("settled_times.extra."), one => one.Extra)
+        .List("done", SettledTimes.MaxDone, Series("settled_times.done."), one => one.Done)
+        .List("dismissed", SettledTimes.MaxDismissed, Series("settled_times.dismissed."), one => one.Dismissed)
+        .List("extra", SettledTimes.MaxExtra, Series("settled_times.extra."), one => one.Extra)
             .Doc("Done by runs for times that were not in the schedule.")
         .List("forgotten", SettledTimes.MaxForgotten, Range("settled_times.forgotten."), one => one.Forgotten)
             .Doc("A time in these spans may be done or dismissed without being listed.");
@@ -66,7 +66,8 @@ internal static class LedgerTables
         .Time("first_time", one => one.FirstMs, (one, value) => one.FirstMs = value).Required()
         .Time("last_time", one => one.LastMs, (one, value) => one.LastMs = value).Required();
 
-    private static LineTable<EvenTimes> Row(string prefix) => new LineTable<EvenTimes>(prefix)
+    /// <summary>Evenly spaced times. Monday to Wednesday is Monday, a step of one day, and 2 more.</summary>
+    private static LineTable<EvenTimes> Series(string prefix) => new LineTable<EvenTimes>(prefix)
         .Time("first_time", one => one.FirstMs, (one, value) => one.FirstMs = value).Required()
         .Seconds("step", UnixTime.LastMs, one => one.StepMs, (one, value) => one.StepMs = value)
         .Integer("more", int.MaxValue, one => one.More, (one, value) => one.More = value)

@@ -157,16 +157,18 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     private void Add(TaskRecord task)
     {
+        // A dependent that this call deletes too does not count, because it is deleted before the task.
         var code = Predict(task, hasDependents: !LosesAllDependents(task));
         if (code == ResultCode.Ok && Action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
             _deletedDependents.Add(task.Id);
         if (code == ResultCode.Ok && request.ListsIds && _listed.Count < BulkRequest.MaxListed)
             _listed.Add(ListedTask.Of(task));
 
+        // A pause with until gives no end to a task that is already paused without one.
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task))
             _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
-        else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } held)
-            _warnings.Add(DebtWarnings.NameOf(task), held);
+        else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } debtWarnings)
+            _warnings.Add(DebtWarnings.NameOf(task), debtWarnings);
         if (code == ResultCode.Ok && Action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
         if (Action == BulkAction.Delete && task.IsWatched)
@@ -218,7 +220,9 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         return error;
     }
 
-    /// <summary>The log does not say why it has refused an atomic batch, so this finds the reason in the task.
+    /// <summary>
+    /// Finds the real reason for a step with the code Changed. Checked steps are written in an atomic batch, and
+    /// <see cref="BulkWriter"/> reports Changed for each of them that the log refuses, whatever the reason was.
     /// </summary>
     private int Explain(TaskId id)
     {

@@ -49,6 +49,7 @@ internal sealed class CreateTasksOperation(
             return await CreateAsync(request.Batch, caller);
 
         // Another node may just have accepted a large request too. So check the memory again, by the current state.
+        // Encode checks and reserves the memory task by task, so the first reservation is released and it runs again.
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
         request.Batch.Memory.ReleaseAll();
@@ -105,8 +106,9 @@ internal sealed class CreateTasksOperation(
 
             // atStart is a copy of the reader from before this task. SkipValue moves it behind the task, and returns
             // the task's JSON. After an invalid task, reading goes on from that copy, which has no error.
-            var text = !isRead || CreateBatch.NeedsJson(in task, error) ? atStart.SkipValue() : default;
-            batch.Add(in task, error, text.Span);
+            // The batch needs the JSON only if it may have to compare the task with an existing one of the same name.
+            var taskJson = !isRead || CreateBatch.NeedsJson(in task, error) ? atStart.SkipValue() : default;
+            batch.Add(in task, error, taskJson.Span);
             if (!isRead)
                 json = atStart;
         }

@@ -55,7 +55,7 @@ internal sealed class TaskAgenda
     private readonly Dictionary<long, Claiming> _claiming = [];
 
     // The deferred tasks whose claims were not written, each with the time since when it is due.
-    private readonly Dictionary<long, long> _refused = [];
+    private readonly Dictionary<long, long> _deferredOverdue = [];
     private readonly List<long> _expired = [];
     private readonly Waiters _waiters = new();
     private readonly Action<TaskId, Hold> _noteWait;
@@ -81,10 +81,11 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>The tasks whose time has not come.</summary>
-    public int ArmedCount => _wheel.Count - _refused.Count + _readyQueues.Count - _readyQueues.DueCount;
+    public int ArmedCount => _wheel.Count - _deferredOverdue.Count + _readyQueues.Count - _readyQueues.DueCount;
 
     /// <summary>The due tasks that are not claimed yet, without <see cref="QueuedCount"/>.</summary>
-    public int OverdueCount => _claiming.Count + _refused.Count + _readyQueues.DueCount - _readyQueues.QueuedCount;
+    public int OverdueCount =>
+        _claiming.Count + _deferredOverdue.Count + _readyQueues.DueCount - _readyQueues.QueuedCount;
 
     /// <inheritdoc cref="ReadyQueues.QueuedCount"/>
     public int QueuedCount => _readyQueues.QueuedCount;
@@ -100,6 +101,8 @@ internal sealed class TaskAgenda
         const int AllowedWithoutMemory = 1024;
         _nowMs = nowMs;
         _maxDue = maxDue;
+
+        // Ready queues take memory too, so their limit grows with maxDue.
         _choice.MaxReadyQueues = Math.Max(AllowedWithoutMemory, maxDue / 4);
         _wheelMs = _clock.Advance(nowMs, out var setBackMs);
         _readyQueues.Advance(_wheelMs);
@@ -112,13 +115,16 @@ internal sealed class TaskAgenda
 
     public void SetOwned(ShardId shard, bool isOwned) => _owned[shard.Value] = isOwned;
 
-    /// <summary>Forgets the tasks whose ids are in lost shards. Those of queues must then be read again.</summary>
+    /// <summary>
+    /// Forgets the tasks whose ids are in shards that this session does not own. The id does not show who owns a task
+    /// of a named queue, so this can forget too many of those. The caller must read them again.
+    /// </summary>
     public void ForgetLost()
     {
         _wheel.CancelAll(IsLost);
         _readyQueues.RemoveAll(IsLost);
-        foreach (var id in _refused.Keys.Where(IsLost))
-            _refused.Remove(id);
+        foreach (var id in _deferredOverdue.Keys.Where(IsLost))
+            _deferredOverdue.Remove(id);
 
         bool IsLost(long id) => !Owns(ShardId.Of(new TaskId(id)));
     }
@@ -133,7 +139,7 @@ internal sealed class TaskAgenda
         _readyQueues = new ReadyQueues(entries, _order.Endpoints);
         _readyQueues.Advance(_wheelMs);
         _order.ForgetReadyQueues();
-        _refused.Clear();
+        _deferredOverdue.Clear();
     }
 
     /// <summary>A task has changed, or was read from the state. The record is null if it was deleted.</summary>
@@ -197,9 +203,9 @@ internal sealed class TaskAgenda
         var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
         _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
 
-        // If a claim was needed, the task counts as overdue until its next try.
+        // IsWaiting means that there was nothing to claim. Otherwise the task counts as overdue until its next try.
         if (!release.IsWaiting)
-            _refused[id] = claiming.ReadyQueue.Key.Kind.CanBeLate() ? claiming.SinceMs : _nowMs;
+            _deferredOverdue[id] = claiming.ReadyQueue.Key.Kind.CanBeLate() ? claiming.SinceMs : _nowMs;
     }
 
     /// <summary>Checks some of the tasks whose timers have expired.</summary>
@@ -208,7 +214,7 @@ internal sealed class TaskAgenda
         _wheel.Advance(_wheelMs, _expired, WheelStepsInOneTurn);
         foreach (var id in CollectionsMarshal.AsSpan(_expired))
         {
-            var sinceMs = _refused.Remove(id, out var refusedMs) ? refusedMs : _nowMs;
+            var sinceMs = _deferredOverdue.Remove(id, out var overdueMs) ? overdueMs : _nowMs;
             var hasWaited = _readyQueues.Remove(id)?.Key.Kind == ReadyKind.First;
             if (_tasks.Find(new TaskId(id)) is { } record && Owns(record.Id, record.Queue))
                 Arm(record, sinceMs, hasWaited);
@@ -231,7 +237,7 @@ internal sealed class TaskAgenda
     /// </summary>
     public long OldestOverdueMs()
     {
-        var oldestMs = _refused.Values.Append(_nowMs).Min();
+        var oldestMs = _deferredOverdue.Values.Append(_nowMs).Min();
         foreach (var ready in _readyQueues.Ring)
         {
             if (ready.Due > 0 && ready.Key.Queue is null && ready.Key.Kind.CanBeLate())
@@ -298,7 +304,7 @@ internal sealed class TaskAgenda
             return false;
         }
 
-        _refused.Remove(id);
+        _deferredOverdue.Remove(id);
         _readyQueues.Remove(id);
         _wheel.Cancel(id);
         return true;
@@ -394,7 +400,8 @@ internal sealed class TaskAgenda
 
     /// <summary>
     /// Whether the next claim must wait for a free slot. It must not if it takes over an attempt from a lost owner, or
-    /// skips a due time that overlaps a run. It would then wait for the slot of its own task.
+    /// skips a due time that overlaps a run. It would then wait for the slot of its own task. So a task with a run
+    /// under way needs a slot only if overlap allows a second run, and the first one is not about to be sent again.
     /// </summary>
     private bool NeedsSlot(TaskRecord task)
     {

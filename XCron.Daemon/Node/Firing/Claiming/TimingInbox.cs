@@ -33,7 +33,10 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
     private bool _isWoken;
     private int _replacedExpected;
 
-    /// <summary>How often the state was replaced, including a replacement that is about to happen.</summary>
+    /// <summary>
+    /// How often the state was replaced, including a replacement that is about to happen. While this is higher than
+    /// the loop's <c>ReplacedDone</c>, the loop has yet to read a new state.
+    /// </summary>
     public int ReplacedExpected => Volatile.Read(ref _replacedExpected);
 
     public void TaskChanged(TaskId id, TaskRecord? record)
@@ -74,7 +77,7 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
         Nudge();
     }
 
-    /// <summary>Makes the loop arm the tasks that wait for this one. Null for all that wait.</summary>
+    /// <summary>Makes the loop arm the tasks that the holder has held back. Null means all waiting tasks.</summary>
     public void HoldChanged(TaskId? holder)
     {
         lock (_gate)
@@ -193,7 +196,7 @@ internal sealed class TimingChanges
     /// <summary>Whether the whole state has to be read again.</summary>
     public bool Reload { get; set; }
 
-    /// <summary>How often the state was replaced.</summary>
+    /// <summary>How often the state was replaced since the last swap.</summary>
     public int Replaced { get; set; }
 
     /// <summary>The earliest wake-up among the changed tasks.</summary>
