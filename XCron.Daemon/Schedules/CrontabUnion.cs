@@ -22,6 +22,8 @@ internal sealed class CrontabUnion
     // For each set of lines, how many times of day it has, or 0 until that is needed. Threads write the same values.
     private readonly int[] _timesPerDay;
 
+    /// <param name="lines">At most <see cref="MaxLines"/>.</param>
+    /// <param name="rule">Skips or moves days by the task's calendar. Null if the task follows none.</param>
     public CrontabUnion(IReadOnlyList<CrontabFields> lines, WorkRule? rule = null)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(lines.Count, MaxLines);
@@ -40,12 +42,13 @@ internal sealed class CrontabUnion
 
     public ReadOnlySpan<CrontabCalendar> Calendars => _calendars;
 
+    /// <summary>The set of all lines.</summary>
     public int All => (1 << _calendars.Length) - 1;
 
     /// <summary>The lines with <see cref="CrontabFields.FollowsClock"/>.</summary>
     public int OnClock { get; }
 
-    /// <summary>The earlier of two times, of which each can be None.</summary>
+    /// <summary>The earlier of two times. If one is None, the lowest long, Math.Max gives the other.</summary>
     public static long Earlier(long one, long other) =>
         one == None || other == None ? Math.Max(one, other) : Math.Min(one, other);
 
@@ -73,6 +76,7 @@ internal sealed class CrontabUnion
         if (BitOperations.IsPow2(lines))
             return _calendars[BitOperations.Log2((uint)lines)].Count(from, end);
 
+        // Adds up whole days, but the last day only until end. What the first day has before from is taken off.
         var firstDay = (int)Math.DivRem(from, SecondsPerDay, out var firstSecond);
         var lastDay = (int)Math.DivRem(end, SecondsPerDay, out var endSecond);
         Span<ulong> days = stackalloc ulong[MaxLines];
@@ -98,6 +102,7 @@ internal sealed class CrontabUnion
 
     private static bool Has(long set, int value) => (set >> value & 1) != 0;
 
+    /// <summary>The set of lines that match a day. For each line, days has day n of the month as bit n.</summary>
     private static int LinesOn(ReadOnlySpan<ulong> days, int dayOfMonth)
     {
         var lines = 0;
@@ -123,7 +128,7 @@ internal sealed class CrontabUnion
         {
             var linesOfHour = 0;
             for (var line = 0; line < _calendars.Length; line++)
-                linesOfHour |= Has(_calendars[line].Fields.Hours, hour) ? lines & 1 << line : 0;
+                linesOfHour |= Has(_calendars[line].Fields.Hours, hour) ? lines & (1 << line) : 0;
 
             // An hour with the same lines as the hour before has the same count, unless only a part of it counts.
             var seconds = Math.Min(3600, secondOfDay - hour * 3600);

@@ -23,13 +23,15 @@ internal static partial class DayList
             var parts = line.Split('#', 2);
             if (ReadLine(parts[0], namesComeFirst, out var entries) is { } error)
             {
-                if (!IsCutOff(parts[0], file))
+                if (!IsUnclearButUnwanted(parts[0], file))
                     file.Refuse(index + 1, error);
                 continue;
             }
 
             foreach (var entry in entries)
                 file.Add(index + 1, entry.Days, entry.Mark);
+
+            // Dates in quotes, as in ["2026-10-01", "2026-10-07"], are taken as a list of single days.
             if (MayBeRange(entries) && !entries[0].Words.Contains('"'))
                 file.Warn(index + 1, "is read as two days; for the days between them too, write .. between the dates");
             if (parts is [_, var remark] && entries is [{ Mark: DayMark.None }] && DayWords.IsWorkingMark(remark))
@@ -44,7 +46,7 @@ internal static partial class DayList
         && !HasWords(line[..first.Start]);
 
     /// <summary>Whether the line's days are outside --from and --through, and only their mark is unclear.</summary>
-    private static bool IsCutOff(string line, DaysFile file) =>
+    private static bool IsUnclearButUnwanted(string line, DaysFile file) =>
         WrittenDates.Find(line, out var found) is null && found is [var only] && !file.Wants(only.Days)
         && DayWords.MarkOf(line[only.End..], only.Days) is DayMark.PartOfDay or DayMark.Unclear;
 
@@ -92,7 +94,8 @@ internal static partial class DayList
             return $"{shown} stands before the date; put the date first, or begin a remark with #";
 
         // Marks before and after the dates must agree. In "off 2026-10-01 on 2026-10-10", the "on" would be read for
-        // the date before it, but is meant for the one after it.
+        // the date before it, but is meant for the one after it. That can also happen if the lead is only a name, as
+        // in "National Day 2026-10-01 on 2026-10-10", where the last date is left without a mark.
         var isUnclear = mark == DayMark.None
             ? entries[^1].Mark == DayMark.None && entries.Exists(static entry => entry.Mark == DayMark.Working)
             : entries.Exists(entry => entry.Mark != DayMark.None && entry.Mark != mark);
@@ -117,6 +120,7 @@ internal static partial class DayList
         }
 
         // Bare dates have no words of their own. In "2026-10-10 and 2026-10-11 on", the mark may be meant for both.
+        // A date in quotes is never bare, because a mark inside the next quotes is not meant for it.
         var bare = new List<Entry>();
         foreach (var entry in entries)
         {
@@ -132,7 +136,10 @@ internal static partial class DayList
         return null;
     }
 
-    /// <summary>The end of words that lead to the next date, or a bracket that is open around it.</summary>
+    /// <summary>
+    /// Matches the words between two dates if they tie the dates together. They end in a sign or a word such as "from",
+    /// or open a bracket, as in "2026-07-03 (observed 2026-07-04)".
+    /// </summary>
     [GeneratedRegex(
         $@"(({WrittenDates.RangeSign}|[/:=]|(?<![a-z])(from|for|of|was|since|observed))\s*|\([^()]*)$",
         WrittenDates.AnyCase)]
@@ -141,6 +148,7 @@ internal static partial class DayList
     [GeneratedRegex(@"^\s*(、|和|及|与|&|and)\s*$", WrittenDates.AnyCase)]
     private static partial Regex And();
 
+    /// <summary>A separator of cells with letters after it, such as ",National Day".</summary>
     [GeneratedRegex(@"^[ ""]*[,;|\t].*\p{L}")]
     private static partial Regex NameInCell();
 

@@ -37,6 +37,8 @@ internal sealed class DayTable
             var separator = TableRow.SeparatorOf(line);
             if (TableRow.Read([line], 0, separator).FirstOrDefault() is not { } header)
                 continue;
+
+            // A line that begins with a date is a row, and no header comes after a row.
             if (WrittenDates.Only(header[0]) is not null)
                 break;
             var columns = DayColumn.Of(header);
@@ -52,6 +54,8 @@ internal sealed class DayTable
                 separator = TableRow.SeparatorOf(first.Trim().Split(' ')[0]);
             var table = new DayTable(columns, file);
             table.SkipTitles(lines[..index]);
+
+            // A row that repeats the header is left out.
             table.Read(index + 1, [.. TableRow.Read(lines, index + 1, separator).Where(row =>
                 !row.Cells.SequenceEqual(header.Cells))]);
             return true;
@@ -83,13 +87,13 @@ internal sealed class DayTable
         // The share of rows whose flag is set: first among the weekends, and second among the weekdays.
         var setShare = rows.Zip(days).GroupBy(static row => row.Second.IsWeekend).ToDictionary(
             static kind => kind.Key, kind => kind.Average(row => DayColumn.FlagOf(row.First[flag]) is true ? 1 : 0));
-        var role = (setShare.GetValueOrDefault(true), setShare.GetValueOrDefault(false)) switch
+        ColumnRole? flagRole = (setShare.GetValueOrDefault(true), setShare.GetValueOrDefault(false)) switch
         {
             ( <= 0.25, > 0.5) => ColumnRole.IsOpen,
             ( >= 0.75, < 0.5) => ColumnRole.IsClosed,
-            _ => ColumnRole.Words,
+            _ => null,
         };
-        if (role == ColumnRole.Words)
+        if (flagRole is not { } role)
             return false;
         var meaning = role == ColumnRole.IsOpen ? "a working day" : "a day off";
         file.Warn(0, $"has no header; its weekends show that 1 or true in column {flag + 1} is {meaning}");
@@ -101,6 +105,10 @@ internal sealed class DayTable
 
     private DayColumn[] With(ColumnRole role) => Array.FindAll(_columns, column => column.Role == role);
 
+    /// <summary>
+    /// Warns of the lines above the header. If no column says which days are working days, the rows count as days off.
+    /// A title such as "Working days" may mean the opposite, so it is then refused.
+    /// </summary>
     private void SkipTitles(string[] titles)
     {
         foreach (var (index, line) in titles.Index())
@@ -108,8 +116,8 @@ internal sealed class DayTable
             var title = line.Split('#')[0].Trim(' ', '\t', ',', ';', '"');
             if (!title.Any(char.IsLetterOrDigit) || title.StartsWith("sep=", StringComparison.Ordinal))
                 continue;
-            if (!_columns.Any(static column => column.IsFlag || column.Role == ColumnRole.TradingDate)
-                && DayWords.MarkOf(title, default) is not (DayMark.None or DayMark.Off))
+            var showsWorkingDays = _columns.Any(static one => one.IsFlag || one.Role == ColumnRole.TradingDate);
+            if (!showsWorkingDays && DayWords.MarkOf(title, default) is not (DayMark.None or DayMark.Off))
                 _file.Refuse(index + 1, $"{Shown.Text(title)} may speak of working days; mark each, and remove it");
             else
                 _file.Warn(index + 1, $"{Shown.Text(title)} stands above the header, and is skipped");
@@ -161,6 +169,7 @@ internal sealed class DayTable
             WarnOfKinds();
     }
 
+    // In Days, false is a working day.
     private bool IsOneLongRunOfDaysOff() =>
         _rows.Count > MaxDaysOffInRow && !_file.Days.ContainsValue(false) && SpanOfRows().Count == _rows.Count;
 
@@ -195,6 +204,7 @@ internal sealed class DayTable
             _file.Warn(line, $"rows with {Shown.Text(label)} count as days off; remove those on which you work");
     }
 
+    /// <summary>Adds the row with its days to <see cref="_rows"/>. Returns the error, or null.</summary>
     private string? ReadDays(TableRow row, DayColumn date, DateOrder order)
     {
         if (row.IsOpen)
@@ -236,7 +246,7 @@ internal sealed class DayTable
                 return $"{flag.Name} is {Shown.Text(row[flag.Index])}; must be 1 or 0, true or false, yes or no";
             if (!saysOff && onlyHolidays.Contains(flag))
                 continue;
-            if (isOff == !saysOff)
+            if (isOff is { } earlierSaysOff && earlierSaysOff != saysOff)
                 return $"{string.Join(" and ", flags.Select(static one => one.Name))} disagree; keep only one of them";
             isOff = saysOff;
         }

@@ -4,11 +4,13 @@ using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>The one run that blocks tasks in order. The node names it in next_repair.</summary>
+/// <summary>The one run that blocks tasks with in_order.</summary>
+/// <param name="Root">The next_repair of a blocked task: the time for which it waits, maybe of another task.</param>
 internal sealed record Holdup(TaskTime Root)
 {
     private const int MaxLookups = 30;
 
+    /// <summary>Whether the task that is waited for does not exist.</summary>
     private bool IsMissing => Root.Cause == RunCauses.Missing;
 
     private string? Label => Root.Name ?? Root.TaskId;
@@ -46,11 +48,13 @@ internal sealed record Holdup(TaskTime Root)
         [
             .. from task in tasks.Values
                let one = Of(task)
-               where one is not null && Of(tasks.GetValueOrDefault(task.Predecessor ?? "")) is null
+               where one is not null && !IsPredecessorBlocked(task)
                orderby one.Root.NeedsPerson descending, one.Root.ScheduledTime.UnixMs
                group task by (one.Label, one.IsMissing ? default : one.Root.ScheduledTime) into same
                select new Holdup(same.MaxBy(static task => task.NextRepair!.Waiting)!.NextRepair!),
         ];
+
+        bool IsPredecessorBlocked(TaskResponse task) => Of(tasks.GetValueOrDefault(task.Predecessor ?? "")) is not null;
 
         static string?[] RelatedTo(TaskResponse task) => Of(task) is { } one ? [task.Predecessor, one.Root.TaskId] : [];
     }
@@ -89,10 +93,10 @@ internal sealed record Holdup(TaskTime Root)
         }
 
         // Do not advise "xcron get" for the task that the person is already looking at.
-        var isShown =
+        var advisesShownTask =
             Root.TaskId == shownId && Root.Next?.Command?.StartsWith("xcron get ", StringComparison.Ordinal) == true;
-        return Words.OnOneLine(Root.Message, isShown ? null : Root.Next?.Command)
-            + (isShown && Root.Next!.Action == NextActions.FixService
+        return Words.OnOneLine(Root.Message, advisesShownTask ? null : Root.Next?.Command)
+            + (advisesShownTask && Root.Next!.Action == NextActions.FixService
                 ? $" To try now: xcron retry {CommandLines.TargetOf(Root.Name, Root.TaskId!)}"
                 : "");
     }

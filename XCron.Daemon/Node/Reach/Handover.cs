@@ -15,8 +15,10 @@ namespace XCron.Daemon.Node.Reach;
 /// the nodes to which it yields its shards. Register it as an observer of the state. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Failed attempts add <see cref="Suspects"/>. <see cref="ReachChecks"/> probes them, and notes the samples here. Each
-/// note makes a new verdict and wakes the attempts that wait for one. Nothing is stored.
+/// A failed attempt adds its service to the <see cref="Suspects"/>. <see cref="ReachChecks"/> then makes a
+/// <em>check</em>, which probes that service on all nodes. A <em>survey</em> probes all services that tasks call. The
+/// result for a service is a <see cref="Sample"/>: which nodes reach it and which miss it. Each sample that is noted
+/// here makes a new verdict and wakes the attempts that wait for one. Nothing is stored.
 /// <para>
 /// For example, a firewall blocks a service for node 1 only. An attempt of node 1 fails, and the probes show that nodes
 /// 2 and 3 reach the service. A survey shows that they also reach all that node 1 reaches. They become its
@@ -33,6 +35,8 @@ internal sealed class Handover(
     // Guards all fields below.
     private readonly Lock _gate = new();
     private readonly ReachTable _table = new(self.Node, second, time);
+
+    // The nodes that have taken part in a survey since this node began to seek takers. Only they can become takers.
     private readonly HashSet<NodeId> _surveyed = [];
     private readonly HashSet<Service> _justChecked = [];
 
@@ -155,7 +159,10 @@ internal sealed class Handover(
             return [.. _table.Services];
     }
 
-    /// <summary>Returns false for a sample that says something new. Confirm it, and call <see cref="Note"/>.</summary>
+    /// <summary>
+    /// Notes a sample, unless it says something new. Then it returns false, and the caller must confirm the sample and
+    /// call <see cref="Note"/>.
+    /// </summary>
     public bool TryNote(Service service, Sample sample)
     {
         lock (_gate)

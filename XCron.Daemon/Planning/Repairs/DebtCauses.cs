@@ -64,8 +64,11 @@ internal static class DebtCauses
         if (OfWaiting(task, own: null) != DebtCause.EarlierRun)
             return long.MaxValue;
 
-        // With overlap = skip nothing waits, but the history has what was skipped since the run began.
+        // The cause EarlierRun means that at least one run is under way.
         var beganMs = runs.Where(static run => run.IsUnderWay).Min(static run => run.ScheduledMs + run.DelayMs);
+
+        // The earliest of these counts: the queued time, the next run, and the open runs that have not begun. With
+        // overlap = skip nothing waits, so the times that were skipped since the run began count too.
         long[] times =
         [
             task.QueuedDueMs, task.NextRunMs,

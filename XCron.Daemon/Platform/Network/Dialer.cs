@@ -11,15 +11,17 @@ internal static class Dialer
 {
     private static readonly (SocketOptionLevel Level, SocketOptionName Name, int Value)[] KeepAlive =
     [
+        // The first probe goes out after 10 s of silence, and another one every 15 s.
         (SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 10),
         (SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 15),
 
-        // The most that Linux allows. Lost probes then end a connection only after the longest timeout of a callback.
+        // The most that Linux allows. Lost probes then end a connection only after 127 times 15 s, about half an hour,
+        // which is longer than the longest timeout of a callback.
         (SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 127),
         (SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1),
     ];
 
-    /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>. The host's addresses race.</summary>
+    /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>. Tries the addresses side by side.</summary>
     /// <returns>A <see cref="NetworkStream"/>.</returns>
     public static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context, CancellationToken cancellationToken)

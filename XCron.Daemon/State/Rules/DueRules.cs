@@ -73,7 +73,8 @@ internal static class DueRules
         // MovePastMissed writes the row for the skipped times if the claim says which they are. Claims before the
         // cluster version 0.4 do not say that, so their row is written here.
         var node = session.Node.Value;
-        var before = claim.MissedUntilMs != 0
+        var namesMissedTimes = claim.MissedUntilMs != 0;
+        var before = namesMissedTimes
             ? record
             : record.WithEnded(RunEnding.RowOfSkip(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, node));
         var after = MovePastMissed(before, claim, claim.Reason, nowMs, node) with { Revision = record.Revision + 1 };
@@ -96,6 +97,8 @@ internal static class DueRules
             QueuedDueMs = 0,
             MissedCount = record.MissedCount + 1,
         };
+
+        // If the task has no next due time, it gets that of the claim. This is not the make-up that a person asks for.
         after = RunEnding.MakeUp(after, record.QueuedDueMs, claim.NextDueMs, claim.NextDelayMs);
         return RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
@@ -144,6 +147,8 @@ internal static class DueRules
     {
         if (record.QueuedDueMs == 0 || record.Phase != TaskPhase.Scheduled)
             return false;
+
+        // It waits until the open runs have ended, but not for a backfill's run that has no attempt under way.
         if (record.Runs.IsEmpty || record.Runs.IdleBackfill is not null)
             return true;
 
@@ -194,6 +199,7 @@ internal static class DueRules
         };
     }
 
+    /// <summary>Like <see cref="MovePastMissed"/>, but only counts the missed times, and writes no row.</summary>
     private static TaskRecord Advance(TaskRecord record, ClaimRun claim) => record with
     {
         NextDueMs = claim.NextDueMs,

@@ -161,7 +161,8 @@ internal static class SnapshotLoader
             result.HasNames |= name.Length > 0;
             tables.Sets.Add(frame.Id, frame.Definition);
 
-            // Most tasks of a large snapshot are new. They are counted without creating a record.
+            // Most tasks of a large snapshot are new: they have no runs yet. If the frame of such a task is encoded as
+            // this version does it, it needs no strict parser, and is counted without creating a record.
             if (frame.IsCanonicalNew)
             {
                 result.BytesToCome += TaskGrowth.OfNew(frame.Definition);
@@ -169,6 +170,7 @@ internal static class SnapshotLoader
             }
             else
             {
+                // The result is not needed. The parser throws if the task has an unknown field.
                 RecordParser.Parse(TaskFrame.MessageOf(frameBytes));
                 var record = frame.ToRecord(queue);
                 RequireRuns(record);

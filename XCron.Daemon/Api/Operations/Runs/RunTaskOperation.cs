@@ -98,6 +98,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
         // A task that stores its settled times must not count a run for 10:17 as the run of a due time. The state
         // cannot compute due times, so the command says that this time is extra: not of the schedule, and not owed.
+        // OffSchedule below answers another question, for any task: whether a time after its next due time is one that
+        // its schedule will never run.
         var isExtra = false;
         if (task is not null && request.HasTime && SettledRules.AreKeptBy(task))
         {
@@ -140,6 +142,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         var verdict = task is null ? null : Judge(task, request, command);
         if (verdict?.Error is { } refusal)
             return refusal;
+
+        // The time has succeeded or already has a run, so nothing is proposed.
         if (verdict?.Outcome == RepairOutcome.Known)
             return ChangePresenter.ResponseOf(new(task!.Id, request.ScheduledMs) { Existing = true }, null);
 
@@ -165,22 +169,26 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             ? new RecordAccount(task).Runs.Find(one => one.Sequence == run.Sequence)
             : null;
 
+    /// <summary>
+    /// A new run of a one-time task may do its work twice: the task is still due, or another run is being retried. In
+    /// all other cases, only followers can need a warning.
+    /// </summary>
     private Wording[]? WarningsOf(TaskRecord task, Request request)
     {
         if (task.Definition.Type != TaskType.OneShot || task.Runs.FindAt(request.ScheduledMs) is not null)
-            return OfFollowers(task, request);
+            return WarningsOfFollowers(task, request);
         if (task.NextDueMs != 0)
             return [RunWarnings.AlsoAtItsTime(DebtCauses.Format(task.NextDueMs, Zone.Utc))];
         return task.Runs.FindFailing() is { } retrying
             ? [RunWarnings.SecondId(RunId.Format(task.Id, retrying.Sequence))]
-            : OfFollowers(task, request);
+            : WarningsOfFollowers(task, request);
     }
 
     /// <summary>
     /// For again: warns of the followers that have already run for this time. A follower of successes runs once for
     /// each time, so the repetition does not start them again.
     /// </summary>
-    private Wording[]? OfFollowers(TaskRecord task, Request request)
+    private Wording[]? WarningsOfFollowers(TaskRecord task, Request request)
     {
         const int MaxNamed = 10;
         if (task.Followers.IsEmpty || RepeatedIn(task, request) is not { HasOwnBody: false, ScheduledMs: var timeMs })

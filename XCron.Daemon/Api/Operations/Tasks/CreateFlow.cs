@@ -39,6 +39,8 @@ internal sealed class CreateFlow(
         if (error is null)
         {
             var command = CreateCommandEncoder.EncodeOne(in task, nowMs);
+
+            // Reserves memory for the task. The command has exactly one entry.
             foreach (var entry in new CreateCommand(command))
                 error = batch.Memory.Add(GrowthEstimate.OfOnly(state.Tasks, null, entry.Definition));
             batch.Command = error is null ? command : [];
@@ -54,7 +56,8 @@ internal sealed class CreateFlow(
         CreateBatch batch, AuditNotes? audit, CancellationToken cancellationToken)
     {
         // 1. A refused task may be the repetition of a create that was accepted.
-        var refused = batch.Refused.Count == 0 ? [] : await _repeated.FindAsync(batch.Refused, cancellationToken);
+        var refusedOutcomes =
+            batch.Refused.Count == 0 ? [] : await _repeated.FindAsync(batch.Refused, cancellationToken);
 
         // 2. One log entry creates all others.
         CreateOutcome[] written = [];
@@ -72,7 +75,7 @@ internal sealed class CreateFlow(
         }
 
         // 3. A task with if_exists that has found its name taken replaces the task with that name.
-        var all = batch.Merge(written, refused);
+        var all = batch.Merge(written, refusedOutcomes);
         if (batch.Replacing.Count > 0)
             await _replacement.ReplaceAsync(batch.Replacing, all, audit);
         return all;
@@ -89,8 +92,8 @@ internal sealed class CreateFlow(
 
     /// <summary>For a dry run: the outcome that the log would give.</summary>
     private async Task<ApiResult<CreateOutcome[]>> JudgeAsync(byte[] command) =>
-        await state.RefuseIfTooNewAsync(command) is { } tooOld
-            ? tooOld
+        await state.RefuseIfTooNewAsync(command) is { } refusal
+            ? refusal
             : new[] { Judge(TaskCommand.Parser.ParseFrom(command).Create.Tasks[0]) };
 
     private CreateOutcome Judge(CreateTask task)

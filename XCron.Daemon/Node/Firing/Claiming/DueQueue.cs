@@ -5,8 +5,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Passes due tasks from the timing loop to the claims, in the order of their turns. Contains each task at most once,
-/// until it is released. Thread-safe.
+/// Passes due tasks from the timing loop to the claims, in the order of their turns. The timing loop adds a task again
+/// only after <see cref="ClaimBatcher"/> has released it, so no task is here twice. The timing loop also leaves its
+/// reports of waiting runs here, which go into the log with the next command of claims. Thread-safe.
 /// </summary>
 internal sealed class DueQueue
 {
@@ -39,7 +40,7 @@ internal sealed class DueQueue
     /// <summary>Wakes the claiming loop.</summary>
     public void Nudge() => _signal.Set();
 
-    /// <summary>Moves up to this many tasks to the list. Returns whether there are more.</summary>
+    /// <summary>Moves tasks to the list until it has this many. Returns whether there are more.</summary>
     public bool Take(List<DueTask> taken, int most)
     {
         lock (_gate)
@@ -58,7 +59,7 @@ internal sealed class DueQueue
         _signal.Set();
     }
 
-    /// <summary>Sets the waits for busy targets, for the next command.</summary>
+    /// <summary>Sets the periods in which due runs have waited for busy targets, for the next command.</summary>
     public void SetTargetWaits(List<TargetWait> waits)
     {
         lock (_gate)

@@ -8,9 +8,10 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// time and id. Only <see cref="ReadyQueues"/> adds and removes tasks.
 /// </summary>
 /// <remarks>
-/// A task is an entry of <see cref="WheelEntries"/>, so it reuses the memory of its timer, and takes four bytes here.
-/// In that entry, Key is the complement of the task's id, Previous is the number of its ready queue, and Next is its
-/// index in the heap.
+/// A task is a <see cref="WheelEntry"/>, so it reuses the memory of its timer. The heap has only the four-byte handle
+/// of that entry in <see cref="WheelEntries"/>. The entry's fields mean something else here than on the wheel: its Key
+/// is ~id, which is negative and so differs from the key of a timer. Its Previous is the number of its ready queue, and
+/// its Next is its index in the heap.
 /// </remarks>
 internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
 {
@@ -18,6 +19,7 @@ internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
 
     public int Number => number;
 
+    /// <summary>What its tasks wait for.</summary>
     public ReadyKey Key => key;
 
     /// <summary>Null unless the ready queue is of an endpoint.</summary>
@@ -42,10 +44,10 @@ internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
     /// <summary>Null until its target has more runs than slots.</summary>
     public TargetWindow? Window { get; set; }
 
-    /// <summary>The entry of the first task. The ready queue must not be empty.</summary>
+    /// <summary>The handle of the first task. The ready queue must not be empty.</summary>
     public int First => _heap[0];
 
-    /// <summary>The entry at an index of the heap.</summary>
+    /// <summary>The handle at an index of the heap.</summary>
     public int this[int index] => _heap[index];
 
     public void Add(WheelEntries entries, int handle)
@@ -77,6 +79,7 @@ internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
     private static bool IsBefore(in WheelEntry one, in WheelEntry other) =>
         one.DueMs != other.DueMs ? one.DueMs < other.DueMs : ~one.Key < ~other.Key;
 
+    /// <summary>Moves the gap, a free index of the heap, up until the task fits there, and puts the task in.</summary>
     private void Rise(WheelEntries entries, int gap, int handle)
     {
         for (; gap > 0 && IsBefore(entries[handle], entries[_heap[(gap - 1) / 2]]); gap = (gap - 1) / 2)
@@ -110,7 +113,10 @@ internal enum ReadyKind
     /// <summary>Everything that has no other kind.</summary>
     Plain,
 
-    /// <summary>Retries of one-time tasks that count their attempts, or that a person has brought forward.</summary>
+    /// <summary>
+    /// Retries of one-time tasks that need no budget: the task has no retry.for, a person has brought the retry
+    /// forward, or a lost owner has already claimed it.
+    /// </summary>
     PlainRetry,
 
     /// <summary>First attempts of tasks with retry.for. The kinds below also belong to such tasks.</summary>

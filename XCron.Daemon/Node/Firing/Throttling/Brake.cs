@@ -2,12 +2,14 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
 /// Limits how many requests go at once to a service that queues them. Such a service refuses nothing. Once its queue is
-/// so long that requests time out, all its work is wasted, so the limit must fall before that. Only a slow success can
-/// apply the brake. Times are the caller's milliseconds since its start, and never go back. Not thread-safe.
+/// so long that requests time out, all its work is wasted, so the limit must fall before that. The limit holds only
+/// while the brake is <em>applied</em>, which a slow success does for some time. A timeout alone never applies it.
+/// Times are the caller's milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The timeout is 10 s. A request that used to take 1 s takes 5 s, and 20 requests succeed in that time. So the service
-/// answers 40 within one timeout. If at least 20 are in flight, the limit falls to three quarters of 40.
+/// For example, the timeout is 10 s. A request that used to take 1 s takes 5 s, and 20 requests succeed in that time.
+/// So the service answers 40 within one timeout. If at least half of those 40 are in flight, its queue is filling up,
+/// and the limit falls to three quarters of 40.
 /// </remarks>
 /// <param name="maxAtOnce">The slots of the host, until a request brings another number.</param>
 internal sealed class Brake(int maxAtOnce)
@@ -59,7 +61,10 @@ internal sealed class Brake(int maxAtOnce)
         return new BegunRequest(_begun++, _successes, nowMs, atOnce);
     }
 
-    /// <summary>A success has come close to its timeout, on any node.</summary>
+    /// <summary>
+    /// Applies the brake, or keeps it applied for longer, without changing the limit. This is also called when a
+    /// success on any node has come close to its timeout, because this node may see no success itself.
+    /// </summary>
     public void Apply(long timeoutMs, double nowMs) => _appliedUntilMs = nowMs + (HoldsForTimeouts * timeoutMs);
 
     /// <param name="request">A request of this node.</param>
