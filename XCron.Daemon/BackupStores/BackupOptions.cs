@@ -54,13 +54,17 @@ internal sealed partial class BackupOptions
             yield return $"the variable AWS_REGION, or {endpoint} for another store";
     }
 
-    /// <summary>Aliyun OSS and Tencent COS.</summary>
+    /// <summary>Matches the endpoints of Aliyun OSS and Tencent COS, which need the bucket in the host.</summary>
     [GeneratedRegex(@"^https?://[^/]+\.(aliyuncs\.com|myqcloud\.com|tencentcos\.cn)(:\d+)?(/|$)")]
     private static partial Regex RefusesBucketInPath();
 
     [GeneratedRegex("^s3://[A-Za-z0-9][A-Za-z0-9._-]*(/[^/]+)*/?$")]
     private static partial Regex BucketUrl();
 
+    /// <summary>
+    /// Matches a text that begins with a quote, or with a scheme such as "S3:". A scheme needs two characters here, so
+    /// a drive such as "C:" is none.
+    /// </summary>
     [GeneratedRegex("^\\s*([\"'“]|[A-Za-z][A-Za-z0-9+]+:)")]
     private static partial Regex SchemeOrQuote();
 }

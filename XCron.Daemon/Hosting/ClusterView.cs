@@ -78,10 +78,10 @@ internal sealed class ClusterView(
 
         // Sort the voters by how long their writes have failed, and take the middle one. With 90 s, 70 s and no
         // failure, a majority has failed for 70 s.
-        var spell = voters
+        var period = voters
             .Select(id => id == raft.Self ? Writes.Read() : poll.RecentAnswerOf(id)?.Reply.Condition?.FailingWrites)
             .OrderByDescending(static one => one?.LastMs - one?.FirstMs).ElementAtOrDefault(voters.Length / 2);
-        return spell is null ? null : (spell.FirstMs, spell.LastMs);
+        return period is null ? null : (period.FirstMs, period.LastMs);
     }
 
     /// <summary>Returns this node's status for another node.</summary>
@@ -112,6 +112,8 @@ internal sealed class ClusterView(
                 : null,
             IsLoading = IsLoading,
             HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
+
+            // These are no claims of runs. For each member: the IP address of another process that claims to be it.
             Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
             Certificates = { around.Certificates().ToDictionary() },
             Backups = Backups is null ? null : ConditionOf(Backups),
@@ -224,13 +226,11 @@ internal sealed class ClusterView(
         var answers = others.Append(own).ToDictionary(static answer => answer.Id);
         MemberFigures[] members = [.. status.Membership.Members.Select(member => FiguresOf(status, member, answers))];
 
-        // A link is broken if calls fail although the called node is up. A node that has just started is left out: the
-        // others still report the failures from when it was down, until they have polled it again.
+        // A link is broken if calls fail although the called node is up.
         var broken =
             from caller in members
             from called in members
-            where called.IsUp && (answers.GetValueOrDefault(called.Id)?.Reply is not { } reply
-                || Math.Abs(reply.NowMs - reply.StartedMs) > poll.Delay.TotalMilliseconds)
+            where called.IsUp && !HasJustStarted(answers.GetValueOrDefault(called.Id))
             let error = LinkErrorOf(answers.GetValueOrDefault(caller.Id), called.Id)
             where error is { Length: > 0 }
             select new BrokenLink { From = caller.Host, To = called.Host, Error = error };
@@ -250,9 +250,16 @@ internal sealed class ClusterView(
             CanLose = FailureTolerance.Of(
                 members.Count(static member => member.IsVoter),
                 [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
-                (caller, called) => caller != called && !IsKnownToWork(LatestOf(caller, answers), called)),
+                isBroken: (caller, called) => caller != called && !IsKnownToWork(LatestOf(caller, answers), called)),
         };
     }
+
+    /// <summary>
+    /// Whether the node has started so recently that the others may still report the failed calls from when it was
+    /// down. False if it has not answered.
+    /// </summary>
+    private bool HasJustStarted(PeerAnswer? answer) =>
+        answer?.Reply is { } reply && Math.Abs(reply.NowMs - reply.StartedMs) <= poll.Delay.TotalMilliseconds;
 
     /// <summary>The member's answer among these, or else a recent one, so that one lost call changes nothing.</summary>
     private PeerAnswer? LatestOf(NodeId id, Dictionary<NodeId, PeerAnswer> answers) =>

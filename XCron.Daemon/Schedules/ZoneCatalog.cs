@@ -35,14 +35,19 @@ internal static partial class ZoneCatalog
     public static Zone? FindConfigured(string name)
     {
         const string Posix = "posix/";
-        name = name.Equals("utc", StringComparison.OrdinalIgnoreCase) ? "UTC"
-            : name.StartsWith(Posix, StringComparison.Ordinal) ? name[Posix.Length..]
-            : OperatingSystem.IsWindows() ? BuiltInZones.OfWindowsName(name) ?? name
-            : name;
+        if (name.Equals("utc", StringComparison.OrdinalIgnoreCase))
+            name = "UTC";
+        else if (name.StartsWith(Posix, StringComparison.Ordinal))
+            name = name[Posix.Length..];
+        else if (OperatingSystem.IsWindows())
+            name = BuiltInZones.OfWindowsName(name) ?? name;
         return TryFind(name, out var zone) ? zone : null;
     }
 
-    /// <summary>Returns the machine's zone, given .NET's name for it; null if there is none.</summary>
+    /// <summary>
+    /// Returns the machine's zone, given .NET's name for it; null if there is none. The name can be wrong: a container
+    /// may have Berlin's rules mounted over its file of UTC. The result is then the zone that has those rules.
+    /// </summary>
     public static Zone? FindOfMachine(string name) =>
         FindConfigured(name)?.NameOnMachine() is { } actual ? FindConfigured(actual) : null;
 
@@ -62,9 +67,13 @@ internal static partial class ZoneCatalog
             ?? BuiltInZones.Names.FirstOrDefault(name => name.EndsWith($"/{city}", StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>Returns a zone that has this offset all year. The names in Etc have the opposite sign.</summary>
+    /// <summary>
+    /// Returns a zone that has this offset all year. The names in Etc have the opposite sign, so -05:00 is Etc/GMT+5.
+    /// They exist only for whole hours.
+    /// </summary>
     private static string? OfOffset(string sign, string hours, string minutes)
     {
+        // Of "+00", only the sign remains.
         hours = hours.TrimStart('0');
         var name = (sign + hours, minutes) switch
         {

@@ -81,6 +81,7 @@ internal sealed class ApiEndpoints
         var route = _routes.GetValueOrDefault(request.Path.Value ?? "");
         try
         {
+            // This gives the request the current keys and checks its token. RefuseOrReroute uses the result.
             await _parts.Keys.PrepareAsync(request, route?.Call.Role ?? ApiRole.None);
 
             // A node that is starting does not know its cluster yet. The barrier waits until it has read its log.
@@ -90,7 +91,7 @@ internal sealed class ApiEndpoints
                 await ResponseWriter.ErrorAsync(context, requestId, _unknownPath);
             else if (request.Method != route.Call.Method)
                 await RefuseMethodAsync(context, requestId, route.Call.Method);
-            else if (Refuse(request, ref route) is { } refusal)
+            else if (RefuseOrReroute(request, ref route) is { } refusal)
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
                 await ResponseWriter.ErrorAsync(context, requestId, NoTime);
@@ -155,6 +156,10 @@ internal sealed class ApiEndpoints
         return RoutesOn(_parts with { State = state, Runs = runs });
     }
 
+    /// <summary>
+    /// Waits until this node has compared its clock and its version with those of the others. Returns false if that
+    /// takes longer than the timeout of a request.
+    /// </summary>
     private async Task<bool> TimeSettlesAsync()
     {
         await _parts.TimeSettled.WaitAsync(_parts.Settings.RequestTimeout, _parts.State.Time)
@@ -201,7 +206,7 @@ internal sealed class ApiEndpoints
         || path == ApiCalls.OpenApi.Path || path == ApiCalls.ExactOpenApi.Path;
 
     /// <summary>Returns the error, or null. For a key with a prefix, changes to the route of that prefix.</summary>
-    private ApiError? Refuse(HttpRequest request, ref Route route)
+    private ApiError? RefuseOrReroute(HttpRequest request, ref Route route)
     {
         if (HttpMethods.IsPost(request.Method) && CrossSite.Refuses(request))
             return CrossSite.Refusal;

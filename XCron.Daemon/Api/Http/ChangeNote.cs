@@ -39,8 +39,11 @@ internal static class ChangeNote
         note = "";
         if (body.Span.IndexOf("\"note\""u8) < 0)
             return null;
-        if (Find(body.Span, out var notJson) is not { } member || notJson is not null)
-            return notJson;
+        var found = Find(body.Span, out var errorAfterNote);
+        if (errorAfterNote is not null)
+            return errorAfterNote;
+        if (found is not { } member)
+            return null;
         var box = new StrongBox<string>("");
 
         // The member is read as a document of its own: {"note": "..."}.
@@ -50,10 +53,10 @@ internal static class ChangeNote
         var rest = body.ToArray();
         var start = member.Start.Value;
         var end = member.End.Value;
-        var next = end + rest.AsSpan(end).IndexOfAnyExcept(" \t\r\n"u8);
-        var isCommaNext = next >= end && rest[next] == ',';
+        var spaces = rest.AsSpan(end).IndexOfAnyExcept(" \t\r\n"u8);
+        var isCommaNext = spaces >= 0 && rest[end + spaces] == ',';
         if (isCommaNext)
-            end = next + 1;
+            end += spaces + 1;
         else if (rest.AsSpan(0, start).LastIndexOf((byte)',') is >= 0 and var comma)
             start = comma;
         rest.AsSpan(start..end).Fill((byte)' ');

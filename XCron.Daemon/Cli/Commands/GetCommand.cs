@@ -12,8 +12,8 @@ internal static class GetCommand
     private const int MaxNamedFollowers = 10;
     private const int MaxValueCells = 400;
 
-    /// <summary>The options that have a line of their own.</summary>
-    private static readonly string[] Leading = ["name", "title", "timezone", "callback.url", "callback.method"];
+    /// <summary>The options that have a fixed line further up, so the list of options leaves them out.</summary>
+    private static readonly string[] ShownAbove = ["name", "title", "timezone", "callback.url", "callback.method"];
 
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
 
@@ -68,7 +68,9 @@ internal static class GetCommand
         var callback = task.Options["callback"].Parse();
         var method = callback.TryGetProperty("method", out var given) ? given.GetString() : "POST";
         var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed", Dismissed: false } last ? last : null);
-        var latest = failed ?? task.CurrentRun ?? task.LastRun;
+
+        // The answer, the worker and the log are those of this run.
+        var detailedRun = failed ?? task.CurrentRun ?? task.LastRun;
         var runs = await RunsCommand.TableOfAsync(
             cli, cli.Api.ListRuns([("task_id", task.TaskId)], ShownRuns), showsTask: false);
         Show(
@@ -98,21 +100,21 @@ internal static class GetCommand
                 ("next repair", NextRepairOf(cli, task)),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
-                ("last answer", latest?.Answer),
-                ("worker", latest?.Worker),
+                ("last answer", detailedRun?.Answer),
+                ("worker", detailedRun?.Worker),
                 ("predecessor", Styled.Red(task.PredecessorMissing ? "missing, so this task does not run" : null)),
                 ("followers", await FollowersAsync(cli.Api, [.. task.Followers ?? []])),
                 ("callback", $"{method} {callback.GetProperty("url").GetString()}"),
                 .. from option in task.Options
                    from line in LinesOf(option.Key, option.Value.Parse())
-                   where !Leading.Contains(line.Path, StringComparer.Ordinal)
+                   where !ShownAbove.Contains(line.Path, StringComparer.Ordinal)
                    select ((Styled)line.Path, (Styled)Shorten(cli, line.Value)),
                 ("created", Full(cli, task.CreateTime)),
             ]);
         if (!runs.IsEmpty)
             cli.Terminal.Line();
         runs.WriteTo(cli.Terminal);
-        RunLog.Show(cli.Terminal, latest, MaxLogLines);
+        RunLog.Show(cli.Terminal, detailedRun, MaxLogLines);
     }
 
     private static string? BackfillOf(Invocation cli, TaskResponse task) => task.Backfill switch
@@ -162,7 +164,7 @@ internal static class GetCommand
     /// </summary>
     private static IEnumerable<(Styled, Styled)> AttemptsOf(RunResponse[] attempts)
     {
-        var newest = 0;
+        var groupStart = 0;
         for (var index = 0; index < attempts.Length; index++)
         {
             var number = attempts[index].Attempt;
@@ -171,9 +173,9 @@ internal static class GetCommand
             if (attempts.ElementAtOrDefault(index + 1) is { } next
                 && (next.Attempt, next.Error, next.Worker) == (number - 1, error, worker))
                 continue;
-            var label = index == newest ? $"attempt {number}" : $"attempts {number}-{attempts[newest].Attempt}";
+            var label = index == groupStart ? $"attempt {number}" : $"attempts {number}-{attempts[groupStart].Attempt}";
             yield return (label, worker is null ? error : $"{error} (worker {worker})");
-            newest = index + 1;
+            groupStart = index + 1;
         }
     }
 

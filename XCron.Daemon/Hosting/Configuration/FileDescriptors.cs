@@ -26,8 +26,15 @@ internal sealed partial record FileDescriptors(long Limit, int InUse)
     // Snapshots, spare segments, and segments that are kept while a peer reads a snapshot.
     private const int ForLog = 80;
 
-    private const int LimitOfFiles = 7;
-    private const int DarwinLimitOfFiles = 8;
+    // One is reserved for each segment. The log is kept since the older of two snapshots, so it has about twice
+    // snapshot_log_bytes. Counting three times as much leaves a margin.
+    private const int SnapshotIntervalsInLog = 3;
+
+    // The number of RLIMIT_NOFILE, which selects the limit of open files, on Linux and on macOS.
+    private const int LinuxFilesResource = 7;
+    private const int DarwinFilesResource = 8;
+
+    // OPEN_MAX of macOS, which can refuse a higher soft limit.
     private const int DarwinMost = 10_240;
 
     /// <summary>
@@ -40,7 +47,7 @@ internal sealed partial record FileDescriptors(long Limit, int InUse)
             return new FileDescriptors(int.MaxValue, 0);
 
         var isDarwin = OperatingSystem.IsMacOS();
-        var which = isDarwin ? DarwinLimitOfFiles : LimitOfFiles;
+        var which = isDarwin ? DarwinFilesResource : LinuxFilesResource;
         if (GetLimit(which, out var limit) != 0)
             return new FileDescriptors(int.MaxValue, 0);
 
@@ -84,7 +91,8 @@ internal sealed partial record FileDescriptors(long Limit, int InUse)
         SetAside(maxConcurrent, snapshotLogBytes, segmentBytes) + FewestClients;
 
     private long SetAside(int maxConcurrent, long snapshotLogBytes, int segmentBytes) =>
-        InUse + ForOthers + ForMonitor + ForPeers + maxConcurrent + ForLog + 3 * (snapshotLogBytes / segmentBytes);
+        InUse + ForOthers + ForMonitor + ForPeers + maxConcurrent + ForLog
+        + SnapshotIntervalsInLog * (snapshotLogBytes / segmentBytes);
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]
     private static partial int GetLimit(int which, out Limits limits);

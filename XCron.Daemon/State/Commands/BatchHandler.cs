@@ -68,10 +68,10 @@ internal static class BatchHandler
     /// </summary>
     private static TaskCommand? Rebase(StateTables tables, TaskCommand step)
     {
-        if (step.Update is { } update && FindChanged(tables, update.TaskId, update.Revision) is { } updated)
-            return RebaseUpdate(update, updated) is { } rebased ? new TaskCommand { Update = rebased } : null;
-        if (step.Resume is { } resume && FindChanged(tables, resume.TaskId, resume.Revision) is { } resumed)
-            return StillFits(resume, resumed) ? step : null;
+        if (step.Update is { } update && FindChanged(tables, update.TaskId, update.Revision) is { } toUpdate)
+            return RebaseUpdate(update, toUpdate) is { } rebased ? new TaskCommand { Update = rebased } : null;
+        if (step.Resume is { } resume && FindChanged(tables, resume.TaskId, resume.Revision) is { } toResume)
+            return StillFits(resume, toResume) ? step : null;
         return step;
     }
 
@@ -133,8 +133,8 @@ internal static class BatchHandler
         if (isNextDueStillRight)
             return update;
 
-        // If the expression stays, the owner has already found its next due time. An update drops the queued time when
-        // it changes the expression.
+        // If the expression stays, the task's own next due time is right, so the update takes it. DropsQueued shows
+        // whether it stays, because the proposer sets that field whenever the expression changes.
         var keepsExpression = !update.DropsQueued;
         var isWithinTerms = task.NextDueMs > terms.StartAtMs && (terms.EndAtMs == 0 || task.NextRunMs <= terms.EndAtMs);
         return keepsExpression && isWithinTerms
@@ -157,6 +157,7 @@ internal static class BatchHandler
 
     private static StepResult ApplyStep(StateTables tables, TaskCommand step, LogIndex index, bool isChecked)
     {
+        // In a batch, a create has only one task.
         if (step.Create is { } create)
             return Create(tables, create.Tasks[0]);
 

@@ -211,10 +211,13 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
         try
         {
             var body = new EncodedDefinition(definition).Body;
+
+            // The body is a slice of the array, so Overlaps gives its offset. It is false if the body is empty.
             if (!definition.AsSpan().Overlaps(body, out var start))
                 return TaskDefinition.Parser.ParseFrom(definition);
 
-            // Parse the fields before and after the body, and let the body refer to the array.
+            // Parse the fields before and after the body, and let the body refer to the array. SizeOfBytes includes the
+            // tag and the length that precede the body.
             var end = start + body.Length;
             var before = definition.AsSpan(..(end - WireWriter.SizeOfBytes(body.Length)));
             var decoded = TaskDefinition.Parser.ParseFrom(before);
@@ -308,6 +311,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
         const int MaxSearchedBytes = 1024;
         if (tag < 0x80 || Bytes.Length > MaxSearchedBytes)
             return false;
+
+        // The tag is a varint. Its first byte has the low seven bits and the flag 0x80, and its second has the rest.
         var first = Bytes.IndexOf((byte)(tag | 0x80));
         return first < 0 || Bytes[first..].IndexOf([(byte)(tag | 0x80), (byte)(tag >> 7)]) < 0;
     }

@@ -54,6 +54,8 @@ internal static class DebtRules
         var debts = ledger.Debts.Select(debt => debt.State == DebtState.InTime && !task.IsFollower
             ? debt with { DeadlineMs = debt.ScheduledMs + terms.WithinMs }
             : debt);
+
+        // Setting NextOwedMs back lets the next due times be named again. That is always safe.
         return task with { Ledger = Limit(ledger with { Terms = terms, NextOwedMs = 0 }, [.. debts]) };
     }
 
@@ -244,17 +246,21 @@ internal static class DebtRules
     /// </summary>
     public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs)
     {
-        // Times that have passed are settled for good (Free), and future times only by DismissedUntilMs. A time that is
-        // a debt has passed, even if the clock of the node that took the call is behind.
+        // passedMs is the present. A debt up to untilMs proves that its time has passed, even if the clock of the node
+        // that took the call is behind.
         var passedMs = ledger.Debts.Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs)
             .Append(nowMs).Max();
+
+        // Free settles for good the past times that this call or an earlier one has dismissed. Future times are only
+        // noted in DismissedUntilMs, which the next call replaces.
         var freeUntilMs = Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs));
         return ledger.Free(freeUntilMs, nowMs) with { DismissedUntilMs = untilMs > nowMs ? untilMs : 0 };
     }
 
     /// <summary>
-    /// Returns the ledger of a watched task without the future debts, up to <paramref name="untilMs"/>, that it got
-    /// because its predecessor dismissed these times. Only a follower without in_order loses any.
+    /// A follower can owe a future time: on Monday, its predecessor dismisses Friday, and passes Friday on as a skipped
+    /// time. Returns the ledger of a watched task without such debts up to <paramref name="untilMs"/>. Only a follower
+    /// without in_order loses any.
     /// </summary>
     public static Ledger WithoutFutureSkips(TaskRecord task, long nowMs, long untilMs)
     {
@@ -302,7 +308,7 @@ internal static class DebtRules
             return !IsUnused(follower, debt);
 
         // With in_order, a dismissed time gets no run that could show it. So the follower has passed a dismissed Monday
-        // when it pays the debt of a later day.
+        // when it pays the debt of a later day. The newest entries stay even then: see MaxPassedDismissals.
         var ledger = follower.Ledger!;
         var isAmongNewest = ledger.Debts.Length <= MaxPassedDismissals
             || timeMs >= ledger.Debts[^MaxPassedDismissals].ScheduledMs;
@@ -392,5 +398,6 @@ internal static class DebtRules
         return debt;
     }
 
+    /// <summary>Returns the ledger with as many of these debts as it keeps.</summary>
     private static Ledger Limit(Ledger ledger, List<Debt> debts) => IDebtModel.Of(ledger).Limit(ledger, debts);
 }

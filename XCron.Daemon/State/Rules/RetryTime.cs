@@ -13,7 +13,7 @@ internal static class RetryTime
 {
     private const double Jitter = 0.2;
 
-    // With retry.for, a run that has failed often for 100 s waits 10 s. The wait stays within these limits.
+    // With retry.for, a run that has been failing for 100 s waits up to about 10 s, within these limits.
     private const double ShareOfAge = 0.1;
     private const long MinWaitMs = 1000;
     private const long MaxWaitMs = 300_000;
@@ -65,7 +65,8 @@ internal static class RetryTime
     }
 
     /// <summary>
-    /// With in_order, a run goes on after max_attempts, unless max_attempts 1 forbids sending it twice.
+    /// With in_order, a run whose time is still owed goes on after max_attempts. The exception is max_attempts 1, which
+    /// promises that a run is never sent twice.
     /// </summary>
     private static bool IsRetriedWithoutLimit(TaskDefinition definition, TaskRecord record, OpenRun run) =>
         definition.MaxAttempts != 1 && record.Ordering.RetriesUntilDone(run);
@@ -76,6 +77,9 @@ internal static class RetryTime
         var failures = run.Failures + 1.0;
         var usualMs = Math.Min(ShareOfAge * (failed.EndMs - sinceMs), MsPerSquaredFailure * failures * failures);
         var waitMs = Vary(Math.Max(MinWaitMs, usualMs), MaxWaitMs, chance);
+
+        // Near the end of retry.for, the wait is cut to the time that is left. There is no further attempt if that is
+        // less than the service has asked for, or less than half of the usual minimum.
         var leftMs = RetryWindow.LastStartMs(record, run, sinceMs) - LastAttemptLeadMs - failed.EndMs;
         var shortestWaitMs = Math.Max(failed.RetryAfterMs, MinWaitMs / 2);
         if (leftMs < shortestWaitMs)

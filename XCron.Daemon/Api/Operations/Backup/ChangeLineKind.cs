@@ -104,9 +104,10 @@ internal sealed class ChangeLineKind : ILineKind
         read.Change.Entry.IsJson = true;
         try
         {
-            // WithJsonValues checks the JSON of the line, and writes it in the form with which stored_values is
-            // compared.
-            read.Change.Entry = WithCompactValues(WithJsonValues(read.Change.Entry), read.Stored);
+            // The values are JSON already. Writing them again throws if they are invalid, and gives them the spelling
+            // of JsonOf, so that they can be compared with stored_values byte for byte.
+            var asJson = WithJsonValues(read.Change.Entry);
+            read.Change.Entry = WithCompactValues(asJson, read.Stored);
             return new LineContent(new RestoreItem { Change = read.Change });
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
@@ -119,6 +120,7 @@ internal sealed class ChangeLineKind : ILineKind
 
     private static bool TrySetNames(ChangeEntry entry, string names)
     {
+        // With too many names, the last part keeps its spaces and is refused. The ids are limited in the same way.
         entry.Names.Add(names.Split(' ', ChangeSummary.MaxNames));
         return entry.Names.All(static name => Names.IsName(Encoding.UTF8.GetBytes(name)));
     }

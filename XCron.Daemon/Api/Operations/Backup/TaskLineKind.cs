@@ -27,7 +27,10 @@ internal sealed class TaskLineKind : ILineKind
     private const int DebtBytes = 160;
     private const int RangeBytes = 80;
 
-    /// <summary>A run with the longest error, response and deciding attempt, if each character is escaped.</summary>
+    /// <summary>
+    /// A run with the longest error, response and deciding attempt, if each character is escaped. Four texts have the
+    /// limit of an error: the run's error, and the error, response and message of that attempt. Both name a worker.
+    /// </summary>
     private const int MaxFinishedRunBytes =
         RunBytes + (EscapedBytes * ((4 * RunEnding.MaxErrorCharacters) + RunEnding.MaxAnswerCharacters))
         + (EscapedBytes * 2 * ReportRules.MaxWorkerBytes);
@@ -98,6 +101,7 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("Which runs a task with a calendar has had, so that none is repeated. Do not change it.")
         .Object("ledger", LedgerTables.Ledger, line => line.Record.Ledger, (line, value) => line.Record.Ledger = value)
             .Doc("For a task with done_within, and for the followers of its successes.")
+        // A full ledger has one more entry, which stands for its older debts.
         .List("debts", Ledger.MaxDebts + 1, LedgerTables.Debt, line => line.Debts)
             .Doc("With ledger: the due times that have not succeeded, oldest first.")
         .List("taken_times", TakenTimes.MaxRanges, LedgerTables.Range("taken_times."), line => line.Record.TakenTimes)
@@ -158,7 +162,8 @@ internal sealed class TaskLineKind : ILineKind
         if (context.IsBackup || !MayBeSkipped(read))
             return Complete(read, context);
 
-        // Only a watched task (it has a ledger) can be needed. It is imported after all if another task needs it.
+        // The finished task is imported after all if another task lists it in the option needs. That is possible only
+        // for a watched task, which has a ledger.
         if (read.Record.Ledger is not null && Complete(read, context) is { Item: not null } watched)
             return watched with { IsOnlyIfNeeded = true };
         return LineContent.Skipped;

@@ -62,7 +62,7 @@ internal sealed class MemberOperation(
         var entry = request.CommandOf(journalAction, state.Tasks.Ownership, cluster);
 
         // A removed node cannot write. So a node that removes itself writes the entry first, and withdraws the entry if
-        // the removal is refused.
+        // the removal is refused. Every other change gets its entry after it has succeeded.
         var isLeaving = action == MemberAction.Remove && member == before.Self;
         var lacksEntry = isChange;
         if (isLeaving)
@@ -73,7 +73,7 @@ internal sealed class MemberOperation(
         if (ErrorOf(outcome) is { } error)
             return error;
 
-        // If the removed node was drained, the entry also ends that drain.
+        // The entry ends the drain of each node in Gone. The removed node may have been drained.
         if (action == MemberAction.Remove && member is { } removed)
             entry.Gone.Add(removed.Value);
         if (isChange && !isLeaving)
@@ -168,7 +168,8 @@ internal sealed class MemberBody
         cluster.Members.FirstOrDefault(member => member.Host.Equals(Host, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
-    /// The command also ends the drains of nodes that have left without a command, such as replaced nodes.
+    /// Returns the command for this host. Its field Gone lists the drained nodes that have left without a command, such
+    /// as replaced nodes. That ends their drains.
     /// </summary>
     public ChangeNode CommandOf(ChangeAction action, Ownership ownership, IClusterView cluster) => new()
     {

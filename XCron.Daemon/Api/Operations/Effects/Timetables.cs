@@ -15,7 +15,8 @@ namespace XCron.Daemon.Api.Operations.Effects;
 /// <param name="schedules">Both instances share it, so that equal schedules are the same object.</param>
 internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable calendars, Timetables.Shared schedules)
 {
-    // The start for each predecessor that a walk has passed. It is null during the walk, so a cycle ends with null.
+    // Caches the result of StartOf for each predecessor, by its name. The way up enters null, and the way down replaces
+    // it. So a walk that meets a name again, in a cycle, ends with null.
     private readonly Dictionary<string, ChainStart?> _starts = new(StringComparer.Ordinal);
 
     public TaskRecord? Find(string name) => find(name);
@@ -90,9 +91,9 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
         public ScheduleParse.Parsed? Parse(TaskRecord task, CalendarTable calendars)
         {
             var terms = task.Definition.Terms;
-            var work = task.Definition.Calendar;
-            var calendar = work is null ? null : calendars.Find(work.Value.Name);
-            var key = (terms.Format, terms.Timezone, work, calendar?.Hash);
+            var calendarTerms = task.Definition.Calendar;
+            var calendar = calendarTerms is null ? null : calendars.Find(calendarTerms.Value.Name);
+            var key = (terms.Format, terms.Timezone, calendarTerms, calendar?.Hash);
             if (_parsed.TryGetValue(key, out var known))
                 return known;
 
@@ -102,7 +103,7 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
             {
                 ScheduleParse.Parsed { Schedule: DelaySchedule } => null,
                 ScheduleParse.Parsed parsed when calendar is not null =>
-                    parsed with { Schedule = new CalendarPlanner(parsed, work!.Value, calendar).Schedule },
+                    parsed with { Schedule = new CalendarPlanner(parsed, calendarTerms!.Value, calendar).Schedule },
                 ScheduleParse.Parsed { Schedule: IntervalSchedule every } parsed =>
                     parsed with { Schedule = every.Backdate() },
                 var other => other as ScheduleParse.Parsed,
