@@ -10,6 +10,10 @@ namespace XCron.Daemon.Schedules;
 /// A moment at which several lines are due is one due time. For example, if the clock goes back from 03:00 to 02:00,
 /// "30 * * * *" follows the clock and is due at 02:30 twice, but "30 2 * * *" is due only at the first 02:30.
 /// </summary>
+/// <remarks>
+/// Times are in seconds unless their name ends in Ms. <c>moment</c> is a Unix time. <c>wall</c> is a local time as the
+/// clock shows it: the Unix time plus the zone's offset. A segment is a period with one offset.
+/// </remarks>
 internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
 {
     private const long None = CrontabCalendar.None;
@@ -72,13 +76,17 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
         var moment = Math.Max(Earliest, ToSeconds(afterUnixMs)) + 1;
         var last = Math.Min(Latest, ToSeconds(upToUnixMs));
         var clock = zone.Clock;
+
+        // These are sets of lines, with one bit for each line.
         var all = times.All;
         var onClock = times.OnClock;
+        var dueOnce = all & ~onClock;
+
         var shown = clock.LatestShown(moment - 1);
         var count = 0L;
 
-        // Each pass counts one segment, which is a period with one offset. first, end and unseen are local times, and
-        // shown is the latest local time that the clock has shown before the segment.
+        // Each pass counts one segment. first, end and unseen are local times, and shown is the latest local time that
+        // the clock has shown before the segment.
         while (moment <= last)
         {
             var segment = clock.At(moment);
@@ -87,7 +95,7 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
 
             // If the clock has jumped from 02:00 to 03:00, the times in that gap are due once together, at 03:00. That
             // adds a due time unless 03:00 is due anyway.
-            if (times.Count(all & ~onClock, shown + 1, first) > 0 && times.Count(all, first, first + 1) == 0)
+            if (times.Count(dueOnce, shown + 1, first) > 0 && times.Count(all, first, first + 1) == 0)
                 count++;
 
             // If the clock was set back, it repeats the times before unseen. They count again only for lines that

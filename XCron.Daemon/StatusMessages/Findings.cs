@@ -58,8 +58,9 @@ internal static class Findings
         found.Kind is FindingKinds.ResponseCutOff or FindingKinds.RetryFailed;
 
     /// <summary>
-    /// Returns the first items, and one more item that counts the rest. <paramref name="count"/> is the number of all
-    /// tasks or runs, including those without an item. The last item gets CausedBy, and so is no problem of its own,
+    /// Returns the first <see cref="MaxOfKind"/> items, and one more item that counts the rest. For example, 25 items
+    /// with one task each and a count of 30 become 20 items and a rest of 10. <paramref name="count"/> is the number of
+    /// all tasks or runs, including those without an item. The rest gets CausedBy, and so is no problem of its own,
     /// only if other problems cause everything that it counts.
     /// </summary>
     public static Finding[] NameFirst(string kind, Finding[] items, long count)

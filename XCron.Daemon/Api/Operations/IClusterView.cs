@@ -163,7 +163,9 @@ internal sealed record MemberFigures
     public IEnumerable<KeyValuePair<string, long>> Certificates { get; init; } = [];
 }
 
-/// <summary>The newest backup of a cluster that was probably lost.</summary>
+/// <summary>
+/// The newest backup of an earlier cluster, which a member has found. That cluster was probably lost with its tasks.
+/// </summary>
 /// <param name="Cluster">The beginning of its id.</param>
 /// <param name="Location">The path or URL of the file.</param>
 /// <param name="Time">When it was made.</param>

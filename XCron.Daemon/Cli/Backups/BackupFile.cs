@@ -111,6 +111,9 @@ internal static class BackupFile
             using var json = Parse(line);
             if (KeyOf(line) != BackupLines.LastKey)
                 continue;
+
+            // The last line counts the lines of each kind. Together they must be all lines between the first and the
+            // last. The sum is a decimal, so that the numbers of a damaged file cannot overflow it.
             (string Kind, long Count)[] counts =
             [
                 .. from field in json.RootElement.EnumerateObject()
@@ -135,6 +138,8 @@ internal static class BackupFile
         var target = (file.LinkTarget is null ? file : file.ResolveLinkTarget(returnFinalTarget: true)!).FullName;
         if (Directory.Exists(target) || Path.EndsInDirectorySeparator(target))
             throw CommandException.Usage($"{path}: is a directory; add the name of a file");
+
+        // "-" would be the standard output. /dev/shm is allowed, because it has ordinary files.
         if (path == "-" || target.Split('/') is ["", "dev" or "proc", not "shm", ..])
             throw CommandException.Usage($"{path}: must be a file, because the backup is read again to check it");
         return Directory.Exists(Path.GetDirectoryName(target))

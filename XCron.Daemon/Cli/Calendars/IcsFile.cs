@@ -8,6 +8,11 @@ namespace XCron.Daemon.Cli.Calendars;
 /// Decides which events of an ICS calendar are days off, which are working days, and which are neither. The format has
 /// no field for that, so each publisher says it in another way.
 /// </summary>
+/// <remarks>
+/// The <see cref="DayMark"/> of an event is what it says outright, such as "off" in its title. Its
+/// <see cref="DayKind"/> is what the publisher calls it, such as "Observance". An event without a mark is a day off,
+/// unless <see cref="WhyNotFree"/> or <see cref="RefuseMeaning"/> has a reason against that.
+/// </remarks>
 internal sealed partial class IcsFile
 {
     private const int MaxEvents = 20_000;
@@ -86,6 +91,7 @@ internal sealed partial class IcsFile
         kind is DayKind.Regional or DayKind.CommonRegional || Regional().IsMatch(TitleOf(source))
         || (RegionalUid().IsMatch(source["UID"]?.Value ?? "") && TitleOf(source).EndsWith(')'));
 
+    /// <summary>A common regional holiday is free in most regions, unless its title ends with a bracket.</summary>
     private static bool IsInMostRegions(string title, DayKind kind) => kind != DayKind.Regional
         && (MostRegions().IsMatch(title) || (kind == DayKind.CommonRegional && !title.EndsWith(')')));
 
@@ -98,6 +104,7 @@ internal sealed partial class IcsFile
         _ => DayWords.MarkOf(MostRegions().Replace(TitleOf(source), "("), days),
     };
 
+    /// <summary>Refuses an event if its title is unreadable or doubtful, or if it does not last whole days.</summary>
     private static FileProblem? RefuseMeaning(IcsComponent source, DayMark mark, bool isWhole)
     {
         var summary = source["SUMMARY"];
@@ -117,9 +124,11 @@ internal sealed partial class IcsFile
             "the event must last whole days, from midnight to midnight. Times in UTC need X-WR-TIMEZONE in the file");
     }
 
+    /// <summary>The Chinese word for "off" in brackets.</summary>
     [GeneratedRegex(@"[(\[【]休[)\]】]")]
     private static partial Regex OffInBrackets();
 
+    /// <summary>The beginning of a line, up to a separator: "Observance" in "Observance - Many wear green".</summary>
     [GeneratedRegex(@"^.{1,50}?(?= -( |$)|[:.;] | \(|$)")]
     private static partial Regex Label();
 
@@ -165,7 +174,7 @@ internal sealed partial class IcsFile
         }
 
         // A feed lists Easter year by year, because no rule gives its date, while Christmas repeats for ever. So the
-        // years after the last single event have only some of their holidays.
+        // years after the last single event have only some of their holidays. Days in January do not cause the warning.
         if (_yearsOfSingleEvents is { Count: > 1, Max: var year }
             && _file.Days.Keys.Any(date => date.Year > year && date.Month > 1 && _file.Wants(new(date))))
             _file.Warn(0, $"has only repeated events after {year}; if holidays are missing, end it with --through");
@@ -179,6 +188,8 @@ internal sealed partial class IcsFile
             _file.Warn(0, $"has events that {events.Key}: {named}");
         }
 
+        // DTEND should be the day after an event. If some events end at their start, the publisher may mean the last
+        // day instead. The other events would then be read one day too short.
         if (_events.Any(static one => one.Dates.EndsAtItsStart)
             && _events.FirstOrDefault(static one => one.Source["DTEND"] is not null && !one.Dates.EndsAtItsStart).Source
                 is { } other)
@@ -212,7 +223,10 @@ internal sealed partial class IcsFile
         var kind = DayKinds.Of(KindsOf(source));
         if (mark != DayMark.Working && WhyNotFree(source, mark, kind) is { } reason)
             return LeaveOut(source, reason);
-        if (RefuseMeaning(source, mark, isWhole || (mark == DayMark.Working && days.Count == 1)) is { } refusal)
+
+        // An event that marks one working day need not last from midnight to midnight.
+        var countsAsWhole = isWhole || (mark == DayMark.Working && days.Count == 1);
+        if (RefuseMeaning(source, mark, countsAsWhole) is { } refusal)
             return refusal;
 
         if (mark == DayMark.None && (kind == DayKind.Sector || IsRegional(source, kind)))

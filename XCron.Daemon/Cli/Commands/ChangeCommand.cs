@@ -95,7 +95,7 @@ internal sealed class ChangeCommand(string verb)
         // Only the tasks that the user has seen may be changed. So before a question, the node lists their ids.
         var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
 
-        // A node of 0.3 lists no ids, so the command compares the tasks by itself.
+        // A node of 0.3 lists no ids. The command then remembers the matching tasks, and compares them after the yes.
         var snapshot = cli.Asks && !cli.IsDryRun && listed is null
             ? await TaskSnapshot.TakeAsync(cli.Api, TaskFilters.Query(cli))
             : null;
@@ -132,6 +132,8 @@ internal sealed class ChangeCommand(string verb)
         tasks = [.. tasks.DistinctBy(task => task.TaskId)];
         if (verb == "delete")
             tasks = FollowersFirst(tasks);
+
+        // Stays null unless the user is asked. After a question, a task is deleted only if it has not changed since.
         Dictionary<string, string>? shown = null;
         if (verb == "delete" && !cli.IsDryRun && cli.Asks)
         {
@@ -191,8 +193,9 @@ internal sealed class ChangeCommand(string verb)
     /// <summary>Deletes a task only if it is still as it was when the question came.</summary>
     /// <param name="match">What to return if it is deleted.</param>
     /// <param name="shown">
-    /// The elements of <see cref="BulkCalls"/> by id, without the tasks that the node would have refused. Empty for a
-    /// node of 0.3.
+    /// By id, the element of task_ids that a dry run has returned before the question. It names the task as it was
+    /// then, so the node refuses it after an edit. An element is missing if the dry run refused the task, or if the
+    /// node has 0.3. The command then compares the task by itself.
     /// </param>
     private async Task<MatchedTask?> DeleteShownAsync(
         Invocation cli, TaskResponse task, MatchedTask match, Dictionary<string, string> shown)

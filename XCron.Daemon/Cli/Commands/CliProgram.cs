@@ -29,6 +29,9 @@ internal static class CliProgram
             var parsed = CommandTree.Parse(arguments);
             var command = (CliCommand)parsed.CommandResult.Command;
             var wantsHelp = parsed.GetResult(GlobalOptions.Help) is { Implicit: false };
+
+            // --help wins over mistakes in the arguments. But where a subcommand is expected, an unknown word is
+            // reported, because it may be the misspelt command for which the user wants help.
             if (!wantsHelp || command.Subcommands.Count > 0)
                 Mistakes.ThrowIfAny(parsed, wantsHelp);
             if (wantsHelp || command.Run is null)

@@ -5,6 +5,7 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
+/// <summary>"xcron run": starts a run for now or for a past time, repeats a run, or follows one.</summary>
 internal static class RunCommand
 {
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
@@ -37,6 +38,8 @@ internal static class RunCommand
     {
         var at = cli.GetTime(At);
         var own = await OwnBody.ReadAsync(cli, OwnBody.Body, OwnBody.Text);
+
+        // named is the run whose id is the argument. It is null if the argument names a task.
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
         if (own is not null && (at is not null || cli.Get(Again) || named is not null))
@@ -49,10 +52,10 @@ internal static class RunCommand
         at = await dates.GetRunAsync(At, task);
         dates.ShowInZone();
         return await Holdup.ExplainAsync(
-            cli, task, () => own is null ? StartAsync(cli, task, named, at) : StartAsync(cli, task, own));
+            cli, task, () => own is null ? StartAsync(cli, task, named, at) : StartWithOwnBodyAsync(cli, task, own));
     }
 
-    private static async Task<int> StartAsync(Invocation cli, TaskResponse task, OwnBody own)
+    private static async Task<int> StartWithOwnBodyAsync(Invocation cli, TaskResponse task, OwnBody own)
     {
         if (await OlderServer.IsInUseAsync(cli.Api, task))
         {
@@ -166,9 +169,9 @@ internal static class RunCommand
         if (!hasFailed && (reply.Data.Existing || task.NextRepair?.ScheduledTime != reply.Data.ScheduledTime)
             && await Holdup.ReadAsync(cli.Api, task) is { } holdup)
             cli.Terminal.Note(holdup.Describe(cli.Times, task.TaskId));
-        return cli.Get(Wait) ? await new RunFollower(cli, task, runId).FollowAsync()
-            : hasFailed ? ExitCode.Failed
-            : ExitCode.Ok;
+        if (cli.Get(Wait))
+            return await new RunFollower(cli, task, runId).FollowAsync();
+        return hasFailed ? ExitCode.Failed : ExitCode.Ok;
     }
 
     /// <summary>What the node knows about a time. Null if it cannot say; runTask takes any past time.</summary>
@@ -230,6 +233,8 @@ internal static class RunCommand
         return latest.Find(run => run.ScheduledTime == time) ?? throw new CommandException(
             ExitCode.Failed, $"{task.Label} remembers no run for {cli.Times.Exact(time)}. {advice}");
 
+        // A failed run counts if the node says that it needs a repair, or says nothing about that. A run with another
+        // status counts only if it needs a repair and is the open_failure of the task.
         bool IsOpenFailure(RunResponse run) => run is { Status: "failed", Repair: null }
             || (run.NeedsRepair && (run.Status == "failed" || run.RunId == task.OpenFailure?.RunId));
     }

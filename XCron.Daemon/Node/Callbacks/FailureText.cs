@@ -80,7 +80,8 @@ internal static class FailureText
             .OrderByDescending(static secret => secret.Length)
             .Aggregate(response, Mask);
 
-        // The response can be cut in the middle of a secret.
+        // The response can be cut in the middle of a secret. So this also masks the beginning of the secret at the end
+        // of the text, if at least ShortestSecret characters of it are there.
         static string Mask(string text, string secret)
         {
             text = text.Replace(secret, "***", StringComparison.OrdinalIgnoreCase);
@@ -115,6 +116,10 @@ internal static class FailureText
         from secret in isSecret ? [pair, parts[^1], Uri.UnescapeDataString(parts[^1])] : new[] { pair }
         select secret;
 
+    /// <summary>
+    /// The parts of a header to mask: each word of its value, because a response may quote the token without "Bearer".
+    /// The headers that are listed here have no secrets.
+    /// </summary>
     private static string[] SecretsOf(string header, string value) =>
         header.ToUpperInvariant() is "CONTENT-TYPE" or "ACCEPT" or "USER-AGENT" or "HOST" or "X-XCRON-TASK-NAME"
             ? []

@@ -21,6 +21,7 @@ internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, Firin
     /// Returns those of the known services that are still called, and <see cref="MaxListed"/> others: first those that
     /// have responded to this node, then those with most tasks.
     /// </summary>
+    /// <param name="known">The services that some nodes reach and others do not. No limit leaves them out.</param>
     public Service[] List(IReadOnlySet<Service> known)
     {
         // A task stores when it will be removed, which follows from when it finished. So a task that is removed
@@ -40,8 +41,8 @@ internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, Firin
                 continue;
 
             var hasResponded = suspects.HasResponded(target);
-            if (counts.TryGetValue(service, out var count) || counts.Count < MaxCounted || hasResponded
-                || known.Contains(service))
+            var hasRoom = counts.TryGetValue(service, out var count) || counts.Count < MaxCounted;
+            if (hasRoom || hasResponded || known.Contains(service))
                 counts[service] = (hasResponded, count.Tasks + 1);
         }
 

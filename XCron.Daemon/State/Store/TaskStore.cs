@@ -116,6 +116,8 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     private readonly Lock _lock = new();
     private readonly LocationIndex _locations = new();
     private readonly FramePages _pages = new(store.Queues);
+
+    // A cache of decoded records, for some tasks with an attempt in progress. The pages have these tasks too.
     private readonly ClaimedRecords _claimed = new();
 
     // Written under the lock, read without it.

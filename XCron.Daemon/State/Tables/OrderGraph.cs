@@ -19,6 +19,8 @@ namespace XCron.Daemon.State.Tables;
 internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, bool mayHaveCycle)
 {
     private readonly Dictionary<string, OrderTerms?> _tasks = new(StringComparer.Ordinal);
+
+    // By name, the results of StartOf and IsAcyclic so far.
     private readonly Dictionary<string, OrderTerms?> _starts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, bool> _isAcyclic = new(StringComparer.Ordinal);
 
@@ -41,7 +43,8 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
     }
 
     /// <summary>
-    /// The first fault that applies. A follower inherits its watch, so the start of its chain is judged.
+    /// The first fault of one need. The needed task must be watched. A follower inherits done_within, so if "pay" needs
+    /// "report", and "report" runs after each success of "import", then "import" is judged as the start of the chain.
     /// </summary>
     private OrderFaultKind? FaultOf(OrderTerms task, string need)
     {

@@ -52,7 +52,9 @@ internal sealed class FileImport(
 
     // How many lines of each kind the current backup has had. Null outside of a backup. A file can have several.
     private BackupFormat.LastLine? _backupCounts;
-    private long _lastLine;
+
+    // The number of the latest line that was handled.
+    private long _lineNumber;
     private bool _isCutOff;
 
     // The clusters that still counted as lost when the backup was written. This backup does not bring their tasks back.
@@ -84,7 +86,7 @@ internal sealed class FileImport(
         catch (IOException exception) when (BrokenBody.IsInvalidHttp(exception))
         {
             await _batch.EndAsync();
-            report.Stop(_lastLine + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
+            report.Stop(_lineNumber + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
         }
     }
 
@@ -131,13 +133,13 @@ internal sealed class FileImport(
             if (lacksLastLine)
             {
                 _isCutOff = true;
-                report.NoteCutOff(_lastLine);
+                report.NoteCutOff(_lineNumber);
             }
         }
         catch (Exception exception) when (exception is InsufficientMemoryException or InvalidDataException)
         {
             await _batch.WriteAsync();
-            report.Stop(_lastLine + 1, exception is InsufficientMemoryException
+            report.Stop(_lineNumber + 1, exception is InsufficientMemoryException
                 ? ClientMemory.Refusal
                 : ApiError.BadRequest($"the file is damaged: {exception.Message}"));
         }
@@ -158,9 +160,11 @@ internal sealed class FileImport(
         };
         if (error is not null)
             report.Reject(line.Number, error);
+
+        // The refused task may be a follower. Its predecessor must then not be written without it.
         if (error is not null && key == TaskLineKind.Instance.Key)
             Deferred.NoteRefused(line);
-        _lastLine = line.Number;
+        _lineNumber = line.Number;
     }
 
     private static ILineKind KindOf(string key) => Array.Find(BackupFormat.Kinds, kind => kind.Key == key)!;
@@ -211,7 +215,8 @@ internal sealed class FileImport(
     }
 
     /// <summary>
-    /// Adds the finished tasks of an export that another task needs, and skips the other finished tasks.
+    /// Adds the finished tasks of an export that another task needs, and skips the other finished tasks. Which are
+    /// needed is known only at the end of the file, so <see cref="ImportedNeeds"/> has kept them until now.
     /// </summary>
     private async Task AddNeededAsync()
     {
@@ -253,7 +258,10 @@ internal sealed class FileImport(
         return null;
     }
 
-    /// <summary>Writes each replacing unit in one piece, and the other deferred tasks one by one.</summary>
+    /// <summary>
+    /// Writes each replacing unit in one piece, and the other deferred tasks one by one. A replacing unit is a group of
+    /// tasks that chains and needs link, of which at least one replaces a task of the cluster.
+    /// </summary>
     private async Task WriteDeferredAsync()
     {
         List<DeferredTask> unit = [];
@@ -341,7 +349,7 @@ internal sealed class FileImport(
     {
         // If a backup is still open, it has ended without its last line.
         if (_backupCounts is not null)
-            report.NoteCutOff(_lastLine);
+            report.NoteCutOff(_lineNumber);
 
         var error = BackupHeader.Table.ReadLine(line.Bytes, out var first);
         if (first.Version > BackupLines.Version)

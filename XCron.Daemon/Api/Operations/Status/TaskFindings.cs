@@ -33,7 +33,10 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     public static IEnumerable<Incident> FailingIncidents(StateAccess state) =>
         state.Tasks.OpenIncidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing);
 
-    /// <summary>The kind of the problem that keeps a run waiting; null if it is a problem of its own.</summary>
+    /// <summary>
+    /// The kind of the problem that keeps a run waiting; null if it is a problem of its own. It follows from the advice
+    /// for the run: if a person should resume a queue, the cause is that paused queue.
+    /// </summary>
     public static string? CauseOf(TaskTime run) => run.Next switch
     {
         { Action: NextActions.ResumeQueue } => FindingKinds.QueuePaused,
@@ -101,8 +104,9 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         var behind = Find(state.Tasks.Debts.FindBehind(state.NowMs).Select(static entry => entry.Task));
         var heads = behind.Take(MaxTasks).Select(FirstStepInOrder).DistinctBy(static task => task.Id);
 
-        // Several tasks can wait for the same run, the root of their backlogs. They get one finding. The most urgent
-        // task is sorted first, so it decides whether that finding is a problem.
+        // The root of a backlog is the run that blocks it. Tasks with the same root get one finding. The most urgent
+        // task is sorted first, so it decides whether that finding is a problem. Waiting counts the due times that wait
+        // behind the root. It can be 0, as when Monday has failed and Tuesday is not due yet.
         var holdups =
             from task in heads
             let backlog = Backlog.Of(task, state.Tasks, state.NowMs)

@@ -33,6 +33,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     // For list_ids. A task moves from _found to _listed when the loop finds a time of it that can be repaired.
     private readonly Dictionary<TaskId, ListedTask> _found = [];
     private readonly List<ListedTask> _listed = [];
+
+    // The tasks that match, and those in task_ids that are gone. All that are not changed or refused are "unchanged".
     private long _matched;
 
     private bool Retries => request.Action == BulkAction.Retry;
@@ -46,7 +48,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     {
         _tally.Audit = request.IsDryRun ? null : audit;
         _matched = request.CountGone(state.Tasks);
-        var loop = new RepairLoop(state, Judge, Count) { IsDryRun = request.IsDryRun };
+        var loop = new RepairLoop(state, Judge, CountVerdict) { IsDryRun = request.IsDryRun };
         var items = Matches().TakeWhile(_ => _listed.Count <= BulkRequest.MaxListed).SelectMany(ItemsOf);
         var error = await loop.RunAsync(items, CancellationToken.None);
         if (_listed.Count > BulkRequest.MaxListed)
@@ -107,6 +109,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     /// <summary>Null unless the call confirms a dry run.</summary>
     private ShownRuns? ShownOf(TaskId task) => request.Only?[task].Runs;
 
+    /// <summary>Whether the dry run has shown an open run of the task.</summary>
     private bool WasShownRetrying(TaskId task) => ShownOf(task) is { OpenSequence: not 0 };
 
     private IEnumerable<RepairItem> ItemsOf(TaskRecord task)
@@ -173,6 +176,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         var isMeant = NeedsRepair(account) || AsksForRetrying || ShownOf(account.Task.Id) is not null;
         if (!isMeant)
             return [];
+
+        // Without until, no time passes the filter below, so the task is only counted as left out.
         if (_untilMs == 0)
             _tally.LeaveOut(LeftOutRuns.Periodic, 1);
         return [.. account.Unsettled.Where(time => time.ScheduledMs <= _untilMs)];
@@ -196,6 +201,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return [];
     }
 
+    /// <param name="opening">How many runs of the task the loop is opening just now.</param>
     private RepairVerdict Judge(RepairCheck check, RepairItem item, int opening) => Retries
         ? BulkRetries.Judge(gate, RepairAsk.InBulk, check, item, opening)
         : JudgeDismissal(check.Account, item);
@@ -223,7 +229,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         };
     }
 
-    private void Count(RepairItem item, RepairVerdict verdict)
+    private void CountVerdict(RepairItem item, RepairVerdict verdict)
     {
         var lacksRoom = verdict.Outcome == RepairOutcome.NoRoom;
         var caution = lacksRoom ? LeftOutRuns.NoRoom : RunReports.CautionOf(verdict.Outcome);

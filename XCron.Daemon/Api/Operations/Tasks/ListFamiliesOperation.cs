@@ -75,6 +75,8 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
     {
         var families = new FamilyGroups<Tally>(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted);
         var tasks = 0L;
+
+        // A query for failed tasks reads only those, if they are known and few enough. Any other query scans all tasks.
         using var scan = query.Filter.HasFailed && recentRuns.ReadFailingTasks() is { Length: <= MaxFoundById } failing
             ? new TaskScan(state.Tasks, Array.ConvertAll(failing, static one => one.Task))
             : new TaskScan(state.Tasks) { DueByMs = query.UntilMs };
@@ -88,6 +90,8 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
                 continue;
 
             tasks++;
+
+            // If there is no room for another family, the task counts only in other_tasks.
             families.Find(task.Definition)?.Add(task, TaskStates.Of(task, state.Time), nextMs);
         }
 
@@ -104,7 +108,9 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
 
         private readonly Dictionary<string, long> _states = new(StringComparer.Ordinal);
         private readonly Dictionary<string, long> _errors = new(StringComparer.Ordinal);
-        private (TaskId Id, string Name) _first;
+
+        // One task of the family. The response names it only if it is the only one.
+        private (TaskId Id, string Name) _sample;
         private long _tasks;
         private long _failing;
         private long _retrying;
@@ -113,7 +119,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
         public void Add(in TaskFrame task, string state, long nextMs)
         {
             if (_tasks == 0)
-                _first = (task.Id, task.Definition.Name);
+                _sample = (task.Id, task.Definition.Name);
             _tasks++;
             CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _)++;
             NoteNext(nextMs);
@@ -131,7 +137,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
 
         public void Add(Tally other)
         {
-            _first = other._first;
+            _sample = other._sample;
             _tasks += other._tasks;
             _failing += other._failing;
             _retrying += other._retrying;
@@ -152,8 +158,8 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             Retrying = _retrying,
             NextRunTime = Moment.OrNull(_nextMs),
             Error = _failing == 0 ? null : _errors.MaxBy(static error => error.Value).Key,
-            TaskId = _tasks == 1 ? _first.Id.ToString() : null,
-            Name = _tasks == 1 ? ResponseValue.OrNull(_first.Name) : null,
+            TaskId = _tasks == 1 ? _sample.Id.ToString() : null,
+            Name = _tasks == 1 ? ResponseValue.OrNull(_sample.Name) : null,
         };
 
         private void NoteNext(long nextMs)

@@ -108,7 +108,11 @@ internal sealed class ListTasksOperation(
         if (search.Filter.HasFailed && recentRuns.ReadFailingTasks() is { } failing)
             return search.ReadFailing(failing, isPartial ? HasTime : null);
         if (search.Order == TaskOrder.Id)
-            return search.ReadById(isPartial || search.Filter.Part is not null ? HasTime : null);
+        {
+            // A search for a part of a text has the time limit even without partial. The cursor continues it.
+            var hasTimeLimit = isPartial || search.Filter.Part is not null;
+            return search.ReadById(hasTimeLimit ? HasTime : null);
+        }
 
         using var scan = new TaskScan(state.Tasks);
         return search.Read(scan, isPartial ? HasTime : null);
@@ -403,7 +407,10 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         return null;
     }
 
-    /// <summary>Keeps the task if it belongs on the page. False if the page is full of earlier tasks.</summary>
+    /// <summary>
+    /// Keeps the task if it belongs on the page. Returns false only if the page is full of earlier tasks, so true does
+    /// not mean that the task was kept.
+    /// </summary>
     private bool Offer(in TaskFrame task)
     {
         var position = TaskCursor.Of(task, order, _name);
@@ -420,6 +427,9 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     }
 
     /// <summary>Returns as many tasks as fit on a page.</summary>
+    /// <param name="searchedTo">
+    /// Where the search has run out of time, or null. If all tasks that were found fit, the next page begins after it.
+    /// </param>
     private TaskPage Take(TaskCursor? searchedTo = null)
     {
         var found = _first.Take();
