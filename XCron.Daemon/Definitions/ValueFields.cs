@@ -10,6 +10,9 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Definitions;
 
+// The kinds of values that a field of a task can have. In each constructor, "name" is the field's name in JSON, and
+// "number" is its field number in TaskDefinition. Table and Position say where the field is declared.
+
 /// <summary>A string.</summary>
 internal sealed class TextField(string name, int number, Wording expected)
     : TaskField(name, number, FieldType.Text, expected)
@@ -34,41 +37,43 @@ internal sealed class TextField(string name, int number, Wording expected)
         json.WriteStringValue(task.Bytes(this));
 }
 
-/// <summary>One of a few words, in any case. The first is the default. Its position is stored, as in an enum.</summary>
+/// <summary>
+/// One of a few words, in any case. The first is the default. The index of the chosen word is stored, as in an enum.
+/// </summary>
 internal sealed class ChoiceField(string name, int number, params string[] words)
     : TaskField(name, number, FieldType.Text, FieldRefusals.OneOf(string.Join("\", \"", words[..^1]), words[^1]))
 {
     private readonly string[] _choices = words;
-    private readonly byte[][] _words = Array.ConvertAll(words, Encoding.UTF8.GetBytes);
+    private readonly byte[][] _utf8Words = Array.ConvertAll(words, Encoding.UTF8.GetBytes);
 
     /// <summary>Whether the word itself is stored. The default is stored as none.</summary>
     public bool StoresWord { get; init; }
 
-    protected override string DefaultText => Encoding.UTF8.GetString(_words[0]);
+    protected override string DefaultText => Encoding.UTF8.GetString(_utf8Words[0]);
 
     public override Field Describe(FieldUse use) => base.Describe(use) with { Choices = _choices };
 
-    /// <summary>Returns -1 for another word.</summary>
-    public int PositionOf(string word) => Array.FindIndex(_words, known => Ascii.Equals(known, word));
+    /// <summary>The index of a word among the choices, or -1.</summary>
+    public int PositionOf(string word) => Array.FindIndex(_utf8Words, known => Ascii.Equals(known, word));
 
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {
         if (!json.Text(Table, Position, out var text))
             return false;
         var choice = 0;
-        while (choice < _words.Length && !Ascii.EqualsIgnoreCase(text, _words[choice]))
+        while (choice < _utf8Words.Length && !Ascii.EqualsIgnoreCase(text, _utf8Words[choice]))
             choice++;
-        if (choice == _words.Length)
+        if (choice == _utf8Words.Length)
             return Refuse(ref json);
         if (StoresWord && choice > 0)
-            task.Set(this, _words[choice]);
+            task.Set(this, _utf8Words[choice]);
         else
             task.Set(this, choice);
         return true;
     }
 
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view) =>
-        json.WriteStringValue(StoresWord && task.IsSet(this) ? task.Bytes(this) : _words[task.Number(this)]);
+        json.WriteStringValue(StoresWord && task.IsSet(this) ? task.Bytes(this) : _utf8Words[task.Number(this)]);
 }
 
 /// <summary>True or false. What is stored is whether the value differs from the default.</summary>

@@ -29,9 +29,11 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
 
     private SettledTimes Settled => account.Task.Settled!;
 
-    /// <summary>The times that have a run or a debt, by their day.</summary>
+    /// <summary>
+    /// The times that have a run or a debt, by the start of their day. Those with an own body are left out.
+    /// </summary>
     private ILookup<long, TimeAccount> KnownByDay => field ??= account.Times.Select(account.At)
-        .Where(static time => time is { HasOwnBody: false } and not { Latest: null, Debt: null })
+        .Where(static time => time is { HasOwnBody: false } && HasRunOrDebt(time))
         .ToLookup(time => DayOf(time.ScheduledMs).FirstMs);
 
     /// <summary>The time zone of a chain that runs at most once a day. Null for any other chain.</summary>
@@ -72,13 +74,12 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     /// </summary>
     public long? FindRun(long timeMs)
     {
-        var hasRunOrDebt = account.At(timeMs) is not { Latest: null, Debt: null };
-        if (hasRunOrDebt || Settled.IsDone(timeMs) || Settled.IsDismissed(timeMs))
+        if (HasRunOrDebt(account.At(timeMs)) || Settled.IsDone(timeMs) || Settled.IsDismissed(timeMs))
             return timeMs;
         if (zone is null)
             return null;
 
-        // The first time of that day wins: a settled time, then a run, then a debt, and last a time that is to come.
+        // Look for another time on that day. Prefer a settled one, then one with a run or a debt, and last one to come.
         var (firstMs, lastMs) = DayOf(timeMs);
         return Settled.Between(firstMs, lastMs)
             .Concat(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
@@ -124,6 +125,8 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
 
     /// <summary>Whether a cron expression can have given this time. Its times are whole seconds.</summary>
     public static bool IsOfCron(long timeMs) => timeMs % 1000 == 0;
+
+    private static bool HasRunOrDebt(TimeAccount time) => time is not { Latest: null, Debt: null };
 
     private (long FirstMs, long LastMs) DayOf(long timeMs) =>
         zone?.DateOf(timeMs) is { } day ? (zone.StartOf(day), zone.EndOf(day)) : (timeMs, timeMs);

@@ -19,7 +19,10 @@ internal sealed partial class ConsoleFiles
     private const string Index = "index.html";
     private const string Gzip = "gzip";
 
-    /// <summary>Allows only scripts and styles from this server, and no text is parsed as HTML.</summary>
+    /// <summary>
+    /// Allows only scripts and styles from this server, and no text is parsed as HTML. connect-src must come last,
+    /// because <see cref="OtherOrigin"/> is appended to it.
+    /// </summary>
     private const string SecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
         "form-action 'none'; frame-ancestors 'none'; base-uri 'none'; " +
@@ -55,10 +58,17 @@ internal sealed partial class ConsoleFiles
 
     /// <summary>Serves the console's paths and passes other requests on.</summary>
     public void Map(IApplicationBuilder app) => app.Use(next => context =>
-        HttpMethods.IsGet(context.Request.Method) && Find(context.Request.Path.Value ?? "/") is var (name, content)
-        && (name != Index || WantsPage(context.Request))
-            ? AnswerAsync(context, name, content)
-            : next(context));
+    {
+        var request = context.Request;
+        if (HttpMethods.IsGet(request.Method) && Find(request.Path.Value ?? "/") is var (name, content))
+        {
+            var isPage = name == Index;
+            if (!isPage || WantsPage(request))
+                return AnswerAsync(context, name, content);
+        }
+
+        return next(context);
+    });
 
     private static bool IsOwn(string resource) => resource.StartsWith(Folder, StringComparison.Ordinal);
 
@@ -131,6 +141,9 @@ internal sealed partial class ConsoleFiles
     private byte[] IndexHtmlOf(string page)
     {
         List<string> modules = [$"pages/{page}.js", "app.js"];
+
+        // The list grows while it is read: each module adds its imports. The Uri only resolves relative paths, so
+        // "../app.js" in "pages/now.js" would become "app.js".
         for (var place = 0; place < modules.Count; place++)
         {
             var module = new Uri($"file:///{modules[place]}");
@@ -168,6 +181,8 @@ internal sealed partial class ConsoleFiles
     {
         var headers = context.Response.Headers;
         var prefix = context.Request.PathBase.Value;
+
+        // The version is a hash of _files, so it does not cover the manual.
         var isVersioned = _files.ContainsKey(name);
         var coding = isVersioned && AcceptsGzip(context.Request) ? Gzip : null;
         var entityTag = $"\"{_version}{coding}{prefix}\"";

@@ -128,6 +128,10 @@ internal sealed class EventFeed(
         }
     }
 
+    /// <summary>
+    /// Notes which prefixes cover the old name of a task that is deleted or renamed. The change itself no longer has
+    /// that name, but the readers with such a prefix must learn of it.
+    /// </summary>
     public void NameReleased(TaskId id, ReadOnlySpan<byte> name)
     {
         if (!_hasReaders || _prefixes.Length == 0)
@@ -197,11 +201,12 @@ internal sealed class EventFeed(
                     Write(common, "cluster", ClusterOperation.ResponseOf(cluster));
                 }
 
-                // Once a second, each reader gets an event that shows that the stream is alive. It is stats, or alive
-                // for a key with a prefix, which may not see the stats.
-                if (turn % 2 == 0)
+                // Once a second, each reader gets an event that shows that the stream is alive. It is "stats", or
+                // "alive" for a key with a prefix, which may not see the stats.
+                var isHeartbeatDue = turn % 2 == 0;
+                if (isHeartbeatDue)
                     Write(common, "stats", readStats());
-                SendEach(changes, common.WrittenSpan, turn % 2 == 0 ? Alive : []);
+                SendEach(changes, common.WrittenSpan, isHeartbeatDue ? Alive : []);
                 await Task.Delay(Turn, state.Time);
             }
         }
@@ -252,11 +257,12 @@ internal sealed class EventFeed(
         }
     }
 
-    private ReadOnlyMemory<byte> Encode(Changes changes, TaskFilter? filter, ReadOnlySpan<byte> common)
+    /// <summary>One message: the events of the changes, then the ending, and last a reset if any are missing.</summary>
+    private ReadOnlyMemory<byte> Encode(Changes changes, TaskFilter? filter, ReadOnlySpan<byte> ending)
     {
         // The reader must load its data again anyway, so single events are left out.
         if (changes.IsCut && filter is null)
-            return (byte[])[.. common, .. BusyReset(changes)];
+            return (byte[])[.. ending, .. BusyReset(changes)];
 
         var message = new ArrayBufferWriter<byte>(InitialBytes);
         var runs = changes.Ended.Where(ended => IsWanted(ended.Before)).ToList();
@@ -276,7 +282,7 @@ internal sealed class EventFeed(
             Write(message, "task", EventOf(task.Key, task.Value));
         }
 
-        message.Write(common);
+        message.Write(ending);
         if (Math.Max(runs.Count, tasks.Count) > MaxPerMessage || changes.IsCut)
             message.Write(changes.IsCut ? BusyReset(changes) : Reset);
         return message.WrittenMemory;

@@ -3,7 +3,10 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>A server before 0.8 only counts the tasks that are failing or outstanding. This names the first.</summary>
+/// <summary>
+/// The findings of a server before 0.8 only count the tasks that are failing or outstanding. This class shows the first
+/// few of them by name.
+/// </summary>
 internal static class OlderStatus
 {
     private const int MaxShownTasks = 3;
@@ -17,6 +20,7 @@ internal static class OlderStatus
 
         bool IsOnlyCounted(string kind) => problems.Exists(found => found.Kind == kind && found.Tasks is null);
 
+        // Whether the run waits for another one, and a finding about waiting times names its task already.
         bool IsBlocked(TaskRunResponse run) => run.WaitsFor is not null
             && problems.Any(found => found.WaitsFor is not null && found.Tasks!.Any(task => task.TaskId == run.TaskId));
     }
@@ -33,7 +37,7 @@ internal static class OlderStatus
             cli.Terminal.Line(Styled.Dim("\"xcron runs --status outstanding\" shows all."));
     }
 
-    /// <summary>Periodic tasks come first, however many orders have failed since.</summary>
+    /// <summary>Periodic tasks (type 1) come first, however many one-time tasks have failed since.</summary>
     private static async Task ShowFailingAsync(Invocation cli, TaskListResponse latest)
     {
         var periodic = await cli.Api.ListTasks(

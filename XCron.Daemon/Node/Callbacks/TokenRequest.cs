@@ -36,13 +36,15 @@ internal sealed class TokenRequest(OAuthClient client)
 
             // Try the secret in the other place, and keep to that place if it works.
             var other = await AskAsync(send, secret, !_isSecretInForm, limit.Token);
-            _isSecretInForm ^= other.Token is not null;
+            if (other.Token is not null)
+            {
+                _isSecretInForm = !_isSecretInForm;
+                return other;
+            }
 
             // If both fail, "invalid_client" may only mean that the secret was in the wrong place. Any other error,
             // such as a wrong scope, says more.
-            return other.Token is not null || reply.Error.Contains("invalid_client", StringComparison.Ordinal)
-                ? other
-                : reply;
+            return reply.Error.Contains("invalid_client", StringComparison.Ordinal) ? other : reply;
         }
         catch (Exception failure)
         {
@@ -109,7 +111,8 @@ internal sealed class TokenRequest(OAuthClient client)
         if (token.Length is 0 or > MaxTokenCharacters || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
             return Failed(RunErrors.BadToken.English);
 
-        // Some servers write the number as a text. A token without any life serves only those who wait for it.
+        // Some servers write the number as a text. A token with expires_in 0 is used only by the attempts that are
+        // already waiting for it.
         var hasLife = double.TryParse(
             fields.GetValueOrDefault("expires_in"), CultureInfo.InvariantCulture, out var seconds)
             && !double.IsNaN(seconds);
@@ -152,7 +155,9 @@ internal sealed record TokenReply
 
     public string Error { get; init; } = "";
 
-    /// <summary>Whether the server may have looked for the secret elsewhere.</summary>
+    /// <summary>
+    /// Whether the status was 400 or 401. The server may then want the secret in the other place, header or form.
+    /// </summary>
     public bool IsRefusal { get; init; }
 
     /// <summary>How long the server wants to be left alone.</summary>

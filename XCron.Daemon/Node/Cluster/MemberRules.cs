@@ -18,8 +18,8 @@ internal enum Protection : byte
 
 /// <summary>
 /// Decides which nodes may join and vote. It keeps out a node that is too old for the cluster's version, and one that
-/// lacks the API keys or signing secrets that the members have. That would give all data to any client, or send
-/// unsigned callbacks.
+/// lacks the API keys or signing secrets that the members have. Such a node would give all data to any client, or
+/// send unsigned callbacks.
 /// </summary>
 internal sealed class MemberRules(
     IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer, PeerPortLock portLock, ArrivalJournal arrivals)
@@ -87,12 +87,14 @@ internal sealed class MemberRules(
     /// </summary>
     private async Task<Protection> MissingAsync(NodeDescription node, CancellationToken cancellationToken)
     {
+        // Begin with what this node has and the new one lacks. That is nothing if the new node reports no protections.
         var missing = (_protection & ~ProtectionOf(node)) ?? Protection.None;
         if (missing == Protection.None)
             return missing;
 
+        // Of those, keep only what each other member has too.
         var others = await Task.WhenAll(raft.Membership.Members.Where(member => member.Id != raft.Self)
             .Select(member => dialer.FindAsync(member, cancellationToken)));
-        return others.Aggregate(missing, static (left, other) => left & (ProtectionOf(other) ?? left));
+        return others.Aggregate(missing, static (kept, other) => kept & (ProtectionOf(other) ?? kept));
     }
 }

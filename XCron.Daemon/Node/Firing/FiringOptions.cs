@@ -8,7 +8,10 @@ internal sealed class FiringOptions
     /// <summary>How late a run can start before it counts as missed. Must be much longer than an election.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>For how long a new process holds claims back if its clock may be ahead: <c>StartupHold</c>.</summary>
+    /// <summary>
+    /// How long a new process holds claims back if it finds runs long overdue. Its clock may be ahead until NTP sets
+    /// it. See <c>StartupHold</c>.
+    /// </summary>
     public TimeSpan ClockPatience { get; init; }
 
     /// <summary>How long a finished task can be queried.</summary>
@@ -34,18 +37,24 @@ internal sealed class FiringOptions
 
     public SlotLimits Slots => new(MaxConcurrent, MaxPerHost, SpareSlots);
 
-    /// <summary>Whether the budget and the brake apply. Only the baseline of a simulation switches them off.</summary>
+    /// <summary>
+    /// Whether the budget for retries and the brake protect the called services. Only a simulation switches them off,
+    /// to compare the results.
+    /// </summary>
     public bool SparesServices { get; init; } = true;
 
-    /// <summary>Is called some seconds before a callback over https. Must return at once.</summary>
+    /// <summary>
+    /// Is called some seconds before a callback over https, so that the root certificates can be loaded in time. Must
+    /// return at once.
+    /// </summary>
     public Action ExpectsHttps { get; init; } = static () => { };
 
     /// <summary>The memory for concurrent attempts. One that needs more than its share takes more slots.</summary>
     public long MaxConcurrentBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// How many due runs can be between their turn and their recorded result, given the bytes that the tasks use.
-    /// Each needs memory there. Further ones wait in their ready queues.
+    /// Takes the bytes that all tasks use, and returns how many runs may be in progress at once. A run needs memory
+    /// from its turn until its result is recorded. Further due runs wait in their ready queues.
     /// </summary>
     public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
 

@@ -25,7 +25,8 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
     /// <summary>Returns the group of a task, or null if there is no room. It is valid until the next call.</summary>
     public TGroup? Find(EncodedDefinition task)
     {
-        // A table of unrelated families stays full, and must not be merged again for each further task.
+        // A table of unrelated families stays full, and must not be merged again for each further task. So merge only
+        // if more than a tenth of the table is new since the last merge.
         if (_entries.Count >= maxGroups && _addedSinceMerge > maxGroups / 10)
             Merge();
 
@@ -54,7 +55,8 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
     {
         var guesses = grouping == Grouping.Merged ? IdGuess.AllOf(family, task.Name, task.Url) : [];
 
-        // A new family joins the merged group at once if one of its guesses has already merged others.
+        // A new family joins the merged group at once if one of its guesses has already merged others. If none
+        // has, FirstOrDefault returns an empty guess, whose Pattern is null.
         if (_confirmed.Count > 0 && guesses.FirstOrDefault(_confirmed.Contains).Pattern is { } pattern)
             return _entries[pattern];
         if (_entries.Count >= maxGroups)

@@ -28,6 +28,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
 
+    // Runs whose time is settled although their work may not be done, such as a success that a timeout cut off.
     private readonly UncertainSettledRuns _uncertain = new(tasks);
     private readonly Lock _lock = new();
 
@@ -86,7 +87,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (!run.IsFailure)
                 return;
             Keep(_failed, ended, ref _failedForgottenUntilMs);
-            _failing.Add(before, run.EndMs, run.EndMs);
+            _failing.Add(before, sinceMs: run.EndMs, lastMs: run.EndMs);
         }
     }
 
@@ -135,7 +136,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
             else if (record.Runs.HasFailure)
-                _failing.Add(record, record.OpenFailure!.EndMs, record.OpenFailure.EndMs);
+                _failing.Add(record, sinceMs: record.OpenFailure!.EndMs, lastMs: record.OpenFailure.EndMs);
         }
     }
 
@@ -228,8 +229,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     }
 
     /// <summary>
-    /// Returns the latest scheduled time that a forgotten run can have. It is 0 if all runs are kept, and long.MaxValue
-    /// until seeding has ended.
+    /// Returns the latest scheduled time that a forgotten run can have. The latest end of such a run serves as that
+    /// bound. It is 0 if all runs are kept, and long.MaxValue until seeding has ended.
     /// </summary>
     public long ForgottenUntilMs(bool onlyFailed)
     {
@@ -375,6 +376,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var stored = new StoredRuns();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
             stored.Failed[run.Cursor] = run;
+
+        // onlyOld skips the tasks that have not run yet.
         foreach (var record in view.Tasks(onlyOld: true))
             ReadTask(record, stored);
 

@@ -54,8 +54,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var firstStep = order.FirstOf(task);
         var waiting = CountDue(firstStep, state, nowMs);
 
-        // The oldest unsettled time of the chain counts as waiting only if it is not the root itself. CountDue may have
-        // counted it already, so that is taken back.
+        // "first", the oldest unsettled time of the chain, must count once if it waits for another time, and not at
+        // all if it is the root. If the schedule has yet to send it, CountDue has counted it, so that is taken back.
         var isFirstTheRoot = ReferenceEquals(root, first);
         if (!isFirstTheRoot)
             waiting++;
@@ -65,6 +65,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
 
         var time = root.Task is null ? null : new TaskAccount(root.Task, state.Failures).At(root.ScheduledMs);
         var backlog = new Backlog(root, time, Math.Max(0, waiting));
+
+        // A root with a result has already had an attempt, or was skipped. If time is null, the root has no
+        // task, and NeedsPerson is true.
         var isWorthShowing = waiting > 0 || backlog.NeedsPerson || time!.Result is not null;
         return isWorthShowing ? backlog : null;
     }

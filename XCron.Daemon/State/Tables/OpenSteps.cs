@@ -18,7 +18,8 @@ internal sealed class OpenSteps
     private readonly Lock _lock = new();
     private readonly Dictionary<TaskId, Step> _steps = [];
 
-    // How often a link has ended or changed. The shortcut of a step is valid until this number changes.
+    // How often a link has ended or changed. Each step keeps its last answer of StartOf as a shortcut, which is valid
+    // until this number changes.
     private long _cuts;
 
     /// <summary>Follows a change. Before is null for a new task, and after is null for a removed task.</summary>
@@ -69,8 +70,8 @@ internal sealed class OpenSteps
     /// <summary>
     /// Finds the steps with in_order that can hold a time of this task back: the step with the oldest open time among
     /// the steps before the task, and the same among the steps after it. An id is 0 if there is no such step. The open
-    /// time of Before need not be earlier than the given time, so the caller must compare them. Returns null if the
-    /// task is in no chain.
+    /// time of the step before the task need not be earlier than the given time, so the caller must compare them.
+    /// Returns null if the task is in no chain.
     /// </summary>
     public (TaskId Before, TaskId After)? OldestAround(TaskId task, long timeMs)
     {
@@ -133,7 +134,9 @@ internal sealed class OpenSteps
     private static TaskId OldestBefore(Step task)
     {
         var oldest = default(TaskId);
-        var oldestMs = long.MaxValue - 1; // so a step without an open time never wins
+
+        // A step without an open time has long.MaxValue, and must not pass the comparison below.
+        var oldestMs = long.MaxValue - 1;
         for (var step = task.Earlier; step is { IsInOrder: true }; step = step.Earlier)
         {
             if (step.OpenMs <= oldestMs)
@@ -163,13 +166,13 @@ internal sealed class OpenSteps
     /// </summary>
     private void LinkChanged(ReadOnlySpan<TaskId> former, ReadOnlySpan<TaskId> followers)
     {
-        var same = former.CommonPrefixLength(followers);
-        former = former[same..];
-        followers = followers[same..];
+        var sameAtStart = former.CommonPrefixLength(followers);
+        former = former[sameAtStart..];
+        followers = followers[sameAtStart..];
         var shorter = Math.Min(former.Length, followers.Length);
-        same = former[^shorter..].SequenceEqual(followers[^shorter..]) ? shorter : 0;
-        LinkAll(former[..^same]);
-        LinkAll(followers[..^same]);
+        var sameAtEnd = former[^shorter..].SequenceEqual(followers[^shorter..]) ? shorter : 0;
+        LinkAll(former[..^sameAtEnd]);
+        LinkAll(followers[..^sameAtEnd]);
     }
 
     private void LinkAll(ReadOnlySpan<TaskId> tasks)

@@ -21,8 +21,8 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     private const int ShortErrorCharacters = 40;
 
     /// <summary>
-    /// While more runs are retrying, those with retry.for do not keep the body of a response. An outage would store the
-    /// same error page with each order.
+    /// While more runs than this are retrying, those with retry.for do not keep the body of a response. Otherwise an
+    /// outage would store the same error page with each task.
     /// </summary>
     private const int MaxRetryingWithAnswer = 10_000;
 
@@ -95,8 +95,8 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
             definition = EncodedDefinition.Decode(latest.DefinitionBytes);
         result.RetryAtMs = retries.RetryAtMs(definition, latest, answer, made.StartMs, result.EndMs, tasks.Version);
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
-        var waitsForBudget = definition.RetryForMs != 0 && result.RetryAtMs != 0;
-        if (waitsForBudget && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)
+        var retriesWithRetryFor = definition.RetryForMs != 0 && result.RetryAtMs != 0;
+        if (retriesWithRetryFor && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)
             result.Answer = "";
     }
 
@@ -140,7 +140,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
             Outcome = outcome,
             EndMs = nowMs,
 
-            // This is needed even with a retry, because the log can refuse the retry.
+            // This is needed even with a retry: the applier may end the run instead, if the next due time has come.
             ExpireAtMs = options.ExpireAtMs(nowMs),
         };
     }
