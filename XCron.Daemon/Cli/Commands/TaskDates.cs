@@ -66,18 +66,25 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
         var endMs = zone.EndOf(day);
         var due = await RunCommand.NextDueAsync(cli, first!, start.UnixMs - 1);
         var hasDueTime = due?.UnixMs <= endMs;
-        if (hasDueTime && (await RunCommand.NextDueAsync(cli, first!, due!.Value.UnixMs))?.UnixMs <= endMs)
+        var hasSecondDueTime =
+            hasDueTime && (await RunCommand.NextDueAsync(cli, first!, due!.Value.UnixMs))?.UnixMs <= endMs;
+        if (hasSecondDueTime)
             return start;
 
         // The schedule may have had another hour on that day, so a listed run wins over the computed time. Runs that
-        // were started for "now" are not meant, and are recognized by the milliseconds in their time.
+        // were started for "now" are not meant, and are recognized by the milliseconds in their time. Nor is a row that
+        // stands for several skipped times (Missed).
         (string, string?)[] query =
             [("task_id", task.TaskId), ("since", UnixTime.Format(start.UnixMs)), ("until", UnixTime.Format(endMs))];
         var rows = await cli.Api.ListRuns(query, MaxRuns).ReadAsync().Select(static row => row.Data)
             .Where(row => row is { OwnBody: false, Missed: <= 1 } && row.ScheduledTime.UnixMs % 1000 == 0)
             .ToListAsync(cli.Interrupt);
-        var meant = rows.Find(static row => row.NeedsRepair) ?? rows.Find(static row => row.Caution is not null);
-        return (meant ?? rows.FirstOrDefault())?.ScheduledTime ?? (hasDueTime ? due : start);
+
+        // Prefer a run that needs a repair, and then one with a caution against its retry.
+        var meant = rows.Find(static row => row.NeedsRepair)
+            ?? rows.Find(static row => row.Caution is not null)
+            ?? rows.FirstOrDefault();
+        return meant?.ScheduledTime ?? (hasDueTime ? due : start);
     }
 
     /// <summary>Call this after all times are read. From then on, times are shown in the task's zone.</summary>

@@ -11,7 +11,7 @@ internal sealed class FieldTable
     private const int MaxShownBytes = 64;
 
     private readonly Field[] _fields;
-    private readonly string[] _taken;
+    private readonly string[] _allowedNames;
 
     /// <param name="prefix">The prefix of field names in messages, such as "callback.", or empty.</param>
     /// <param name="fields">The fields. The number of a field is its position.</param>
@@ -20,7 +20,7 @@ internal sealed class FieldTable
         Prefix = prefix;
         _fields = fields;
         Names = Array.ConvertAll(fields, static field => field.Name);
-        _taken = [.. fields.Where(static field => !field.IsRefused).Select(static field => field.Name)];
+        _allowedNames = [.. fields.Where(static field => !field.IsRefused).Select(static field => field.Name)];
     }
 
     public string Prefix { get; }
@@ -72,10 +72,10 @@ internal sealed class FieldTable
     {
         var isCut = utf8Name.Length > MaxShownBytes;
         var name = Encoding.UTF8.GetString(isCut ? utf8Name[..MaxShownBytes] : utf8Name);
-        var likely = isCut ? null : NearestName.Find(name, _taken);
+        var likely = isCut ? null : NearestName.Find(name, _allowedNames);
         var message = $"unknown field \"{Prefix}{name}{(isCut ? "…" : "")}\"";
         return ApiError.BadRequest(likely is null
-            ? $"{message}; known are {string.Join(", ", _taken)}"
+            ? $"{message}; known are {string.Join(", ", _allowedNames)}"
             : $"{message}; did you mean \"{likely}\"?");
     }
 }
@@ -99,7 +99,9 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
     /// <summary>Whether null resets the field to its default. Otherwise null means that the field is absent.</summary>
     public bool IsNullable { get; init; }
 
-    /// <summary>Whether null is an error, because it resets the other fields and this one has no default.</summary>
+    /// <summary>
+    /// Whether null is an error. In an update, null asks for the default, and a required field has none.
+    /// </summary>
     public bool RefusesNull { get; init; }
 
     /// <summary>Whether a text can also be given as a number, like an id or a time.</summary>
@@ -123,8 +125,8 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
     public bool IsRepeated { get; init; }
 
     /// <summary>
-    /// The fields of an object, or of the elements in an array. A function, so that the order of the tables does not
-    /// matter.
+    /// The fields of an object, or of the elements in an array. It is a function, so that it can name a static table
+    /// that is initialized later.
     /// </summary>
     public Func<FieldTable>? Fields { get; init; }
 

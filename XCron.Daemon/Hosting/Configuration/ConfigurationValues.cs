@@ -30,18 +30,18 @@ internal sealed class ConfigurationValues
 
         if (Settings.Find(setting.Path) is not { } key)
         {
-            var meant = setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal)
-                ? $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]]."
-                : NearMiss.Find(setting.Path) is { } near
-                ? $"; did you mean {setting.Spell(near)}?"
-                : "; xcron_server --help lists them all.";
-            _errors.Add($"{setting.Where}: {setting.Label} is not a setting{meant}");
+            var hint = HintForUnknown(setting);
+            _errors.Add($"{setting.Where}: {setting.Label} is not a setting{hint}");
             return;
         }
 
         var reading = key.Read(setting.Value);
+
+        // An earlier setting that has only repeated the default does not count as overridden.
         var overrides = !IsDefault(key);
         var slip = ValueMistakes.SlipOf(setting, overrides);
+
+        // A reading has a requirement only if the value does not meet it.
         if (reading.Requirement is null)
             _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, overrides, slip);
         else if (ValueMistakes.CauseOf(key, setting) is { } cause)
@@ -86,6 +86,7 @@ internal sealed class ConfigurationValues
     /// <summary>Whether the key has a value that does not count, because a stronger source has the key too.</summary>
     public bool IsOverridden(ConfigurationKey key) => _written.GetValueOrDefault(key) is { Overrides: true };
 
+    /// <summary>The mistake that a valid value from the environment probably has, such as its quotes.</summary>
     public Slip SlipOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Slip ?? Slip.None;
 
     /// <summary>
@@ -104,6 +105,15 @@ internal sealed class ConfigurationValues
         }
 
         return merged;
+    }
+
+    private static string HintForUnknown(Setting setting)
+    {
+        if (setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal))
+            return $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]].";
+        return NearMiss.Find(setting.Path) is { } near
+            ? $"; did you mean {setting.Spell(near)}?"
+            : "; xcron_server --help lists them all.";
     }
 
     private bool IsDefault(ConfigurationKey key) => TextOf(key) == key.DefaultToml;

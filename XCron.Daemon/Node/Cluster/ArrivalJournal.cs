@@ -44,7 +44,8 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
             Author = new()
             {
                 TimeMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
-                // The time and the call identify an entry. There is no call, so the id of the node stands in for it.
+                // The time and the call identify an entry. There is no call, so the low 32 bits of the node's id stand
+                // in for its number.
                 Call = (long)(arrival.Id.Value & uint.MaxValue),
                 By = $"node {arrival.Id}",
                 Note = RunEnding.Cut(note, ApiLimits.MaxNoteCharacters),
@@ -82,6 +83,7 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
     /// <summary>An earlier attempt may have worked although its outcome was unknown, so check first.</summary>
     private async Task<bool> TryRecordAsync(TaskCommand command, CancellationToken stopping)
     {
+        // The journal has entries about members only since the version that brought drains.
         if (!await raft.ReadBarrierAsync(stopping) || !tasks.Version.Has(Rule.DrainedNodes))
             return false;
 

@@ -65,12 +65,17 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
             return now;
 
         var elapsed = own.GetElapsedTime(_start);
-        var tolerance = Tolerance + ((elapsed - agreed.Heard) * MaxDrift);
+        var tolerance = Tolerance + ((elapsed - agreed.LastHeard) * MaxDrift);
 
-        // now - elapsed is when this process started, by its own clock. If the majority rules that out, count from the
-        // start that the majority gives.
-        var isPossible = now - elapsed >= agreed.Earliest - tolerance && now - elapsed <= agreed.Latest + tolerance;
-        return isPossible ? now : (now - elapsed < agreed.Earliest ? agreed.Earliest : agreed.Probable) + elapsed;
+        // Clocks are compared by the time at which they say that this process started. If the majority rules out this
+        // node's answer, count from the start that the majority gives.
+        var ownStart = now - elapsed;
+        var isPossible = ownStart >= agreed.Earliest - tolerance && ownStart <= agreed.Latest + tolerance;
+        if (isPossible)
+            return now;
+
+        var isBehind = ownStart < agreed.Earliest;
+        return (isBehind ? agreed.Earliest : agreed.Probable) + elapsed;
     }
 
     public override long GetTimestamp() => own.GetTimestamp();
@@ -89,9 +94,9 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     {
         _lastHeard = own.GetElapsedTime(_start);
         var start = reading - _lastHeard;
-        var heard = new Bounds(start, start + age);
-        var trusted = _others.TryGetValue(other, out var former) ? former.Trusted : heard;
-        _others[other] = (isTrusted ? heard : trusted, heard.Including(trusted));
+        var newest = new Bounds(start, start + age);
+        var trusted = _others.TryGetValue(other, out var former) ? former.Trusted : newest;
+        _others[other] = (isTrusted ? newest : trusted, newest.Including(trusted));
     }
 
     public void Settle() => _settled.TrySetResult();
@@ -116,9 +121,10 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     /// <summary>
     /// When this process started, by the clocks of the majority. A clock that is ahead is set to the probable time,
     /// which assumes that renewals take no time. The latest time would make runs early after a slow renewal.
+    /// LastHeard is how long this process had been running when it last heard another node.
     /// </summary>
     private sealed record Agreement(
-        DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest, TimeSpan Heard);
+        DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest, TimeSpan LastHeard);
 
     /// <summary>What time it was when this process started, by the clock of one node.</summary>
     private sealed record Bounds(DateTimeOffset Earliest, DateTimeOffset Latest)

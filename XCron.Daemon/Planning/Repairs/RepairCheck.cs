@@ -98,11 +98,15 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
 
         // The runs of a one-time task are not known by their times.
         var hasSucceeded = !account.IsOneTime && time is { Standing: Standing.Succeeded, HasOwnBody: false };
+
+        // A time can be known as succeeded although the task no longer has its run.
         if (hasSucceeded && !isRemembered)
             return Known;
         if (!isRemembered && IsLeftToEarlierStep(command.ScheduledMs))
             return TooEarly;
 
+        // If the task remembers a run for the time, the log opens no second one. An extra run is for a time that the
+        // schedule does not have.
         var hasNothingToWeigh = isRemembered || account.IsOneTime || command.Extra;
         var verdict = hasNothingToWeigh ? new(RepairOutcome.Opens) : Weigh(time, new(RepairAsker.ByName));
         return verdict.Error is null ? verdict with { Command = new() { Run = command } } : verdict;
@@ -198,8 +202,8 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         if (!time.IsUnsettled)
             yield break;
 
-        // These objections are only warnings for most calls in bulk. They stop one if nobody has named the task, and
-        // the task has in_order or runs after the failures of its predecessor.
+        // A call in bulk usually gets these objections only as warnings. It leaves the run out if the task has in_order
+        // or runs after the failures of its predecessor, unless a person has named the task.
         var followsFailure = Task.Definition.After?.When == AfterWhen.Fails;
         var stopsBulk = !ask.NamesTask && (Task.IsInOrder || followsFailure);
         if (Task.IsPausedByPerson)
@@ -235,8 +239,8 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     }
 
     /// <summary>
-    /// An objection if the time's deadline has passed. Tasks in order and backfills have no deadline. Without
-    /// retry.for, the deadline is not checked for a run that is open already.
+    /// An objection if the time's deadline has passed. Tasks with in_order and backfills have no deadline.
+    /// Without retry.for, the deadline is not checked for a run that is open already.
     /// </summary>
     private Objection? FindPassedDeadline(TimeAccount time)
     {
@@ -266,6 +270,8 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
 
         var triedMs = run.StartMs != 0 ? run.StartMs : run.EndMs;
         var predecessorEndMs = PredecessorAt(time)?.Latest?.Ended?.EndMs ?? triedMs;
+
+        // The predecessor's latest run can have ended after the follower's attempt. Then the attempt counts.
         return Math.Max(time.ScheduledMs, Math.Min(triedMs, predecessorEndMs));
     }
 

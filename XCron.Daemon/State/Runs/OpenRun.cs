@@ -247,7 +247,7 @@ internal sealed record OpenRun
         if (!isPaused)
             return false;
 
-        // A held run finishes the attempt that it has, and waits only for the next attempt.
+        // A held run finishes the attempt that a session or a worker has, and waits only for the next attempt.
         if (IsHeld)
             return !CanExpire && State != RunState.Claimed;
 
@@ -267,6 +267,8 @@ internal sealed record OpenRun
     {
         RunState.Claimed => !owners.IsAlive(ClaimedBy),
         RunState.GivenBack => !IsHeld,
+
+        // The request of the long job got no response, and no worker has reported by the time of the retry.
         RunState.Accepted => !IsHeld && RetryAtMs != 0 && RetryAtMs <= nowMs,
         RunState.NotBegun or RunState.AwaitingRetry or RunState.Stopping => false,
     };
@@ -297,6 +299,9 @@ internal sealed record OpenRun
     {
         State = RunState.GivenBack,
         ClaimedBy = OwnerSession.None,
+
+        // The whole run is unsent if no earlier attempt was sent. The first attempt has none before it. With
+        // max_attempts 1, a lost attempt is replaced only if it was unsent.
         IsUnsent = IsUnsent || Attempt == 1 || isSentAtMostOnce,
         IsReturned = Work != Work.None, // A run that began before 0.4 does not store this.
     };

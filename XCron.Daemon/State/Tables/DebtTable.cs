@@ -60,7 +60,7 @@ internal sealed class DebtTable
     public IEnumerable<TaskId> FindWatched() => FindIds(static _ => true);
 
     /// <summary>The watched tasks with a failed run that has not been retried, in the order of their ids.</summary>
-    public IEnumerable<TaskId> FindWithFailures() => FindIds(static entry => entry.HasHadFailure);
+    public IEnumerable<TaskId> FindWithFailures() => FindIds(static entry => entry.HasFailedRun);
 
     public IEnumerable<TaskId> FindPausedByRestore() => FindIds(static entry => entry.IsPausedByRestore);
 
@@ -93,7 +93,7 @@ internal sealed class DebtTable
                 after.Ordering.WaitsForEarlierTimes ? new RecordAccount(after).FirstUnsettledMs : long.MaxValue;
             _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts)
             {
-                HasHadFailure = after.FailCount != 0,
+                HasFailedRun = after.FailCount != 0,
                 IsPausedByRestore = after.Phase == TaskPhase.Paused && !after.IsPausedOnPurpose,
             });
             _earliestMs = Math.Min(_earliestMs, deadlineMs);
@@ -128,7 +128,8 @@ internal sealed class DebtTable
     private readonly record struct Entry(
         long DeadlineMs, long Outstanding, long OldestMs, long UnsettledMs, bool HasDebts)
     {
-        public bool HasHadFailure { get; init; }
+        /// <summary>Whether the task's FailCount is not 0. A retry takes a run out of that count.</summary>
+        public bool HasFailedRun { get; init; }
 
         public bool IsPausedByRestore { get; init; }
     }

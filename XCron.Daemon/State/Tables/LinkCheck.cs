@@ -33,6 +33,8 @@ internal readonly struct LinkCheck(ITaskLookup state)
         predecessor = found.Id;
         if (WouldFollowItsFollower(definition, found))
             return ResultCode.Cycle;
+
+        // The link exists already, so it closes no new cycle and needs no further room.
         if (found.HasFollower(task))
             return ResultCode.Ok;
 
@@ -44,7 +46,8 @@ internal readonly struct LinkCheck(ITaskLookup state)
 
     /// <summary>
     /// The task and all steps before it in its chain. An unlinked follower still has the id of its former predecessor,
-    /// which another task can have by now. The version 0.3 follows that id too, so the walk must stop at a cycle.
+    /// which another task can have by now. Without <see cref="Rule.AdoptedFollowers"/>, the walk goes on to that task,
+    /// which can lead into a cycle. So the walk ends at an id that it has seen.
     /// </summary>
     public IEnumerable<TaskId> UpFrom(TaskRecord task)
     {

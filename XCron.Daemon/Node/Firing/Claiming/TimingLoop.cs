@@ -13,6 +13,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 /// <remarks>
 /// Invariant: each task of an owned shard is on the agenda, in the inbox, or in a shard that is not read yet.
+/// A "pass" is one call of <see cref="RunOnce"/>. A task has its "turn" when it is handed out to be claimed.
 /// </remarks>
 internal sealed class TimingLoop(
     ITaskReader tasks,
@@ -28,15 +29,17 @@ internal sealed class TimingLoop(
     /// <summary>The longest sleep, so that a change of the system clock is noticed.</summary>
     public const int MaxSleepMs = 1000;
 
-    /// <summary>How many records are read in one turn before the wheel is checked again.</summary>
-    private const int LoadedInOneTurn = 4096;
+    /// <summary>How many records are read in one pass before the wheel is checked again.</summary>
+    private const int LoadedInOnePass = 4096;
 
-    /// <summary>Tasks that are due within this time are read first. Ten million others take 3 s.</summary>
+    /// <summary>
+    /// Tasks that are due within this time are read first, because it takes 3 s to read ten million tasks.
+    /// </summary>
     private const long SoonMs = 30_000;
 
     private const long MinLoggedSetBackMs = 100;
 
-    /// <summary>If a turn begins this much too late, the process was paused or the clock has jumped.</summary>
+    /// <summary>If a pass begins this much too late, the process was paused or the clock has jumped.</summary>
     private const long OversleptMs = 500;
 
     private readonly TurnOrder _order = new(tasks, self, load, options, time);
@@ -50,7 +53,7 @@ internal sealed class TimingLoop(
     private byte[] _frames = new byte[64 * 1024];
     private TimingChanges _spare = new();
     private long _nowMs;
-    private long _nextTurnMs = long.MaxValue;
+    private long _nextPassMs = long.MaxValue;
 
     // How many replacements of the whole state, as by a snapshot, the loop has taken from its inbox.
     private int _replacedTaken;
@@ -95,7 +98,7 @@ internal sealed class TimingLoop(
     /// <summary>How many replaced states have been read completely.</summary>
     public int ReplacedDone => Volatile.Read(ref _replacedDone);
 
-    /// <summary>The end of the last turn, as a timestamp of the TimeProvider.</summary>
+    /// <summary>The end of the last pass, as a timestamp of the TimeProvider.</summary>
     public long LastTurn => Volatile.Read(ref _lastTurn);
 
     private TaskAgenda Agenda => field ??= new TaskAgenda(tasks, self, _order, Outage, new Random(Seed), _nowMs);
@@ -106,9 +109,9 @@ internal sealed class TimingLoop(
         _nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
 
         // Workers may have been unable to report while this process was paused, so their long jobs get more time.
-        if (_nowMs - OversleptMs > _nextTurnMs)
+        if (_nowMs - OversleptMs > _nextPassMs)
             Outage.EndsNow();
-        _nextTurnMs = _nowMs;
+        _nextPassMs = _nowMs;
         var setBackMs = Agenda.Begin(_nowMs, options.MaxDue(tasks.TaskBytes) - load.OpenAttempts);
         if (setBackMs >= MinLoggedSetBackMs)
             logger.ClockSetBack(setBackMs);
@@ -119,16 +122,16 @@ internal sealed class TimingLoop(
         LoadSome();
         Agenda.TakeWoken();
         Agenda.TakeExpired();
-        var turnsMs = _startupHold.Lasts ? MaxSleepMs : GiveTurns();
+        var waitForTurnMs = _startupHold.Lasts ? MaxSleepMs : GiveTurns();
         ReportWaits();
         PublishFigures();
         if (_unread.Next is not null || Agenda.WaitMs <= 0)
             return 0;
 
         // At least 1 ms, because the clock has a resolution of one millisecond.
-        var sleepMs = (int)Math.Clamp(Math.Min(Agenda.WaitMs, turnsMs), 1, LongestSleepMs);
-        _nextTurnMs = _nowMs + sleepMs;
-        return inbox.TrySleepUntil(_nextTurnMs, _order.WaitsForSlots) ? sleepMs : 0;
+        var sleepMs = (int)Math.Clamp(Math.Min(Agenda.WaitMs, waitForTurnMs), 1, LongestSleepMs);
+        _nextPassMs = _nowMs + sleepMs;
+        return inbox.TrySleepUntil(_nextPassMs, _order.WaitsForSlots) ? sleepMs : 0;
     }
 
     /// <summary>Passes tasks on to be claimed. Returns the milliseconds until more can have their turn.</summary>
@@ -146,6 +149,8 @@ internal sealed class TimingLoop(
         var changes = inbox.Swap(_spare);
         foreach (var (id, record) in changes.Tasks)
             Change(id, record ?? tasks.Find(new TaskId(id)));
+
+        // These tasks may no longer hold others back, so the tasks that wait for them are checked again.
         foreach (var holder in changes.Holders)
             Agenda.Wake(holder);
         _replacedTaken += changes.Replaced;
@@ -224,9 +229,9 @@ internal sealed class TimingLoop(
     private void LoadSome()
     {
         var loaded = 0;
-        while (loaded < LoadedInOneTurn && _unreadSoon.Next is { } soon)
+        while (loaded < LoadedInOnePass && _unreadSoon.Next is { } soon)
             LoadPiece(soon, _nowMs + SoonMs, ref loaded);
-        while (loaded < LoadedInOneTurn && _unread.Next is { } any)
+        while (loaded < LoadedInOnePass && _unread.Next is { } any)
             LoadPiece(any, long.MaxValue, ref loaded);
         if (_unread.Next is null)
             Volatile.Write(ref _replacedDone, _replacedTaken);
@@ -242,7 +247,7 @@ internal sealed class TimingLoop(
         if (copied < 0)
             _frames = new byte[~copied];
 
-        // Process the whole piece in this turn. Later changes are newer and are processed in the next turn.
+        // Process the whole piece in this pass. Later changes are newer and are processed in the next pass.
         for (var rest = _frames.AsSpan(0, Math.Max(0, copied)); !rest.IsEmpty; loaded++)
         {
             var frame = rest[..TaskFrame.LengthOf(rest)];
@@ -258,6 +263,7 @@ internal sealed class TimingLoop(
 
     private void Load(in TaskFrame task, TaskQueue? queue)
     {
+        // A task that has had no run yet goes on the agenda as a frame, without the cost of making its record.
         if (task.IsNew)
         {
             Agenda.ChangeNew(task, queue);
