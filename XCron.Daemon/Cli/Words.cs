@@ -63,12 +63,18 @@ internal static class Words
             ? LocalTimes.Duration(TimeSpan.FromMilliseconds(end.UnixMs - start.UnixMs))
             : null;
 
-        /// <summary>For an outstanding time: the cause, unless the status says it, and the work.</summary>
+        /// <summary>
+        /// For an outstanding time: its cause, and what the service may have done, such as "work in_doubt". A cause
+        /// that only repeats the status is left out.
+        /// </summary>
         public string Why => run.Cause is null ? "" : Join(
             "; ", run.Cause == run.Status || run.Cause == run.StatusWord ? null : run.Cause,
             run.Work is null ? null : $"work {run.Work}");
 
-        /// <summary>What the worker reported, and why the run or its previous attempt failed.</summary>
+        /// <summary>
+        /// What the worker reported, and why the run or its previous attempt failed. The worker's message is left out
+        /// if the error already contains it.
+        /// </summary>
         public string Detail => Join(
             " ",
             run.IsOpen && run.Progress is { } progress ? Percent(progress) : null,
@@ -101,14 +107,22 @@ internal static class Words
         _ => status,
     };
 
-    /// <summary>A time in a table: short on a terminal, and exact in a pipe.</summary>
-    public static Styled Cell(this Invocation cli, Moment? moment) => moment is not { } time ? Nothing
-        : cli.Terminal.Width is null || cli.Times.IsOfTask ? cli.Times.Exact(time)
-        : cli.Times.Short(time);
+    /// <summary>A time in a table. It is exact in a pipe or in a task's zone, and otherwise short.</summary>
+    public static Styled Cell(this Invocation cli, Moment? moment)
+    {
+        if (moment is not { } time)
+            return Nothing;
+        var isPipe = cli.Terminal.Width is null;
+        return isPipe || cli.Times.IsOfTask ? cli.Times.Exact(time) : cli.Times.Short(time);
+    }
 
     /// <summary>When the next attempt comes. One whose time has passed waits for its service or its queue.</summary>
-    public static string? NextAttempt(this Invocation cli, Moment? moment, Func<Moment, string> format) =>
-        moment is not { } time ? null : time.UnixMs > cli.Times.Now.UnixMs ? format(time) : "when its turn comes";
+    public static string? NextAttempt(this Invocation cli, Moment? moment, Func<Moment, string> format)
+    {
+        if (moment is not { } time)
+            return null;
+        return time.UnixMs > cli.Times.Now.UnixMs ? format(time) : "when its turn comes";
+    }
 
     public static string NameOf(this Invocation cli, TaskTime time) =>
         $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Cell(time.ScheduledTime).Text}";

@@ -41,7 +41,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
 
     public int Most => most;
 
-    /// <summary>The highest number of accepted connections, including those that are being closed.</summary>
+    /// <summary>The highest number of accepted connections. The 16 are room for those that are being closed.</summary>
     public int MostAccepted => most + _maxRefused + 16;
 
     public int Open
@@ -69,8 +69,8 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         });
 
     /// <summary>
-    /// For ports whose requests are all quick. If one takes long, its client does not read the response, and must not
-    /// keep others out.
+    /// Treats the whole request as a wait for its client, so that it does not keep its connection busy. This is for
+    /// ports whose requests are all quick: if one takes long, its client does not read the response.
     /// </summary>
     public static async Task AsIdleAsync(HttpContext context, RequestDelegate next)
     {
@@ -190,7 +190,9 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         private int _requests;
         private int _waitingRequests;
         private long _idleSince = time.GetTimestamp();
-        private bool _hasServed;
+
+        // Whether the latest response had a status below 400. False before the first response.
+        private bool _wasLastResponseOk;
 
         public bool IsRefused { get; set; }
 
@@ -226,7 +228,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             }
             finally
             {
-                Volatile.Write(ref _hasServed, request.Response.StatusCode < StatusCodes.Status400BadRequest);
+                Volatile.Write(ref _wasLastResponseOk, request.Response.StatusCode < StatusCodes.Status400BadRequest);
                 Volatile.Write(ref _idleSince, time.GetTimestamp());
                 Interlocked.Decrement(ref _requests);
             }
@@ -239,7 +241,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         /// </summary>
         public void Close()
         {
-            if (Volatile.Read(ref _hasServed) && Volatile.Read(ref _waitingRequests) == 0
+            if (Volatile.Read(ref _wasLastResponseOk) && Volatile.Read(ref _waitingRequests) == 0
                 && context.Features.Get<IConnectionLifetimeNotificationFeature>() is { } lifetime)
             {
                 lifetime.RequestClose();

@@ -52,8 +52,9 @@ internal sealed class SharedSettings(XCronOptions started)
     public IEnumerable<string> DifferentFrom(SettingDigests others)
     {
         var current = _current;
+        var withSameKey = current.Key == others.Key ? current : DigestsOf(_options, others.Key);
         return
-            from own in (current.Key == others.Key ? current : DigestsOf(_options, others.Key)).ByName
+            from own in withSameKey.ByName
             where others.ByName.TryGetValue(own.Key, out var other)
                 && !CryptographicOperations.FixedTimeEquals(own.Value.Span, other.Span)
             select own.Key;
@@ -65,6 +66,8 @@ internal sealed class SharedSettings(XCronOptions started)
     private static SettingDigests DigestsOf(XCronOptions options, string secret)
     {
         var digests = new MapField<string, ByteString>();
+
+        // "Etc/UTC" and "UTC" are the same zone.
         var zone = options.DefaultTimezone.Timezone.Replace("Etc/", "", StringComparison.Ordinal);
         Add(Settings.DefaultTimezone.Label, [zone]);
         AddSecret(Settings.SharedSecret.Label, options.SharedSecrets);
@@ -72,8 +75,11 @@ internal sealed class SharedSettings(XCronOptions started)
         AddSecret(
             OidcRules.Section,
             options.Oidc is { } oidc ? [$"{oidc} {string.Join(' ', options.Get(Settings.OidcRoles))}"] : []);
+
+        // The signature of an empty message stands for a signing secret.
         AddSecret(
             Settings.SigningSecrets.Label, options.Get(Settings.SigningSecrets).Select(one => one.Sign("", "", [])));
+
         AddSecret($"[[{CredentialsRules.Table}]]", options.Credentials.Select(TextOf));
         Add(Settings.Allow.Label, options.Get(Settings.Allow).Select(static network => network.ToString()));
         Add(Settings.Deny.Label, options.Get(Settings.Deny).Select(static network => network.ToString()));
@@ -103,7 +109,10 @@ internal sealed class SharedSettings(XCronOptions started)
         }
     }
 
-    /// <summary>Each node may have its own paths and its own certificate.</summary>
+    /// <summary>
+    /// What must agree of the credentials. Each node may have its own paths and its own certificate, so it only counts
+    /// whether there are such files.
+    /// </summary>
     private static string TextOf(ServiceCredentials credentials) =>
         $"{credentials} {credentials.Files is null} " + (credentials.Client is { } client
             ? string.Join('\t', client.TokenUrl.AbsoluteUri, client.Id, client.Scope, client.Audience, SecretOf(client))

@@ -64,6 +64,7 @@ internal ref struct FieldParser
     {
         if (Skip('*') || Skip('?') || (_dialect.IsLikeQuartz && _rest is ['/', ..]))
         {
+            // Spring counts from Monday, so there "*/2" is Monday, Wednesday, Friday and Sunday.
             Add(IsSpringWeekday ? 1 : _spec.Low, _spec.High, Skip('/') ? Step() : 1);
         }
         else if (_spec == FieldSpec.DayOfMonth && SkipLetter('L'))
@@ -108,6 +109,8 @@ internal ref struct FieldParser
         else if (_spec.IsDayOfWeek && Skip('#'))
         {
             var nth = SignNumber(1, MaxNth, ScheduleRefusals.NthExample);
+
+            // Each week has seven bits, from Sunday on. So "fri#3" is bit 7 * 2 + 5.
             _values.Signs = signs with { Nth = signs.Nth | 1UL << (7 * (nth - 1) + BitOf(value)) };
         }
         else
@@ -140,6 +143,8 @@ internal ref struct FieldParser
             // At the end of a range, Sunday is day 7, unless the range also begins with Sunday.
             if (lastIsName && _spec == FieldSpec.DayOfWeek && last == 0 && first > 0)
                 last = 7;
+
+            // In Spring, "sun" was read as 7. At the start of a range such as "sun-tue", it must be 0.
             if (IsSpringWeekday && first == 7)
                 first = 0;
         }
@@ -152,7 +157,7 @@ internal ref struct FieldParser
         {
             step = writtenStep;
 
-            // "5/15" means from 5 to the end of the field.
+            // "5/15" means from 5 to the end of the field. Weekdays end with Saturday, but in Spring with Sunday.
             if (!isRange)
                 last = IsSpringWeekday ? _spec.High : Math.Max(first, _spec.LastDistinct);
         }

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Cli.Backups;
 internal static class RestoreCommand
 {
     private const int StepBytes = 256 * 1024;
-    private const string Repeat = "A part may have been written. Run the same command again to write the rest.";
+    private const string RunAgain = "A part may have been written. Run the same command again to write the rest.";
 
     /// <summary>A reverse proxy may take the whole file before the node sees any of it.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(15);
@@ -82,6 +82,7 @@ internal static class RestoreCommand
             Say(cli, line);
         if (isNeeded && !cli.IsDryRun)
         {
+            // After the yes, another dry run checks that neither the cluster nor the file has changed meanwhile.
             await cli.ConfirmAsync(
                 $"{(cli.Get(Paused) ? "Tasks are created paused" : "Tasks start at once")}. "
                     + $"Restore into {cli.Api.Node}?",
@@ -105,12 +106,12 @@ internal static class RestoreCommand
     private static IEnumerable<Styled> PlanOf(Invocation cli, ImportResponse found, BackupPart? part, bool isNeeded)
     {
         const int MaxRelatives = 10;
-        yield return isNeeded ? $"To create: {Count(found, isCreated: true)}." : "There is nothing to restore.";
+        yield return isNeeded ? $"To create: {ListCounts(found, isCreated: true)}." : "There is nothing to restore.";
         if (found.Failed > 0)
             yield return LeftOut(cli, found);
         foreach (var line in ReplacementsOf(cli, found))
             yield return line;
-        if (Count(found, isCreated: false) is { Length: > 0 } existing)
+        if (ListCounts(found, isCreated: false) is { Length: > 0 } existing)
             yield return $"Already there: {existing}.";
         if (found.Finished > 0)
             yield return $"Skipped: {Words.Count(found.Finished, "finished task")}.";
@@ -190,11 +191,14 @@ internal static class RestoreCommand
                 + "that are unresolved."
             : "";
 
-    /// <summary>Whether a task that was named is among the errors, or every task that was asked for.</summary>
+    /// <summary>
+    /// Whether the node has rejected any task that --only names, or all tasks that --only and --prefix select.
+    /// </summary>
     private static bool LacksAsked(BackupPart? part, ImportResponse found) => part is not null
         && (found.Errors.Any(line => part.Named.Contains(line.Line))
             || part.Asked.IsSubsetOf(found.Errors.Select(NumberOf)));
 
+    /// <summary>What --prefix and --only select from the file, or null if all of it is restored.</summary>
     private static async Task<BackupPart?> FindPartAsync(Invocation cli, string path, FileStream file)
     {
         var prefix = cli.Get(Prefix);
@@ -230,7 +234,11 @@ internal static class RestoreCommand
             cli.Terminal.Line(line);
     }
 
-    private static string Count(ImportResponse found, bool isCreated)
+    /// <summary>
+    /// Lists how many of each kind are created, or else are already there, such as "3 tasks, 1 queue". Changes of the
+    /// journal are listed only if they are created.
+    /// </summary>
+    private static string ListCounts(ImportResponse found, bool isCreated)
     {
         ImportedKind tasks = new() { Kind = "tasks", Created = found.Created, Unchanged = found.Unchanged };
         return string.Join(
@@ -264,7 +272,9 @@ internal static class RestoreCommand
     private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
         var (path, file, part, isPaused) = source;
-        var namesPart = part is not null && !isDryRun && await KnowsPartsAsync(cli);
+
+        // The node must know if it gets only some tasks of a backup, because they do not end the problem data_lost.
+        var reportsPart = part is not null && !isDryRun && await KnowsPartsAsync(cli);
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
@@ -272,7 +282,7 @@ internal static class RestoreCommand
                 Query =
                 [
                     ("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null),
-                    ("replace", cli.Get(Replace) ? "true" : null), ("part", namesPart ? "true" : null),
+                    ("replace", cli.Get(Replace) ? "true" : null), ("part", reportsPart ? "true" : null),
                 ],
                 Body = () => ShowProgressAsync(
                     cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),
@@ -292,7 +302,7 @@ internal static class RestoreCommand
         }
         catch (Exception error) when (!isDryRun && error is CommandException or OperationCanceledException)
         {
-            cli.Terminal.Warn(Repeat);
+            cli.Terminal.Warn(RunAgain);
             throw;
         }
     }
@@ -331,7 +341,7 @@ internal static class RestoreCommand
         var exit = refused.DryRun && error.Code == ApiCode.BadRequest ? ExitCode.Usage : error.Exit;
         var advice = ReplaceAdvice(cli, refused)
             + (maySkip ? $" With --skip-conflicts, the other lines are restored.{LossOf(refused)}" : "");
-        var outcome = refused.DryRun ? "Nothing was written." : Repeat;
+        var outcome = refused.DryRun ? "Nothing was written." : RunAgain;
         return new(exit, $"{path}: {message}") { Details = [outcome + advice] };
     }
 

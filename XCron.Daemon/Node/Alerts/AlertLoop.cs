@@ -19,7 +19,7 @@ internal sealed class AlertLoop
     private const int MaxTestsInMinute = 10;
 
     private readonly AlertOptions _options;
-    private readonly DeferredMails _outbox;
+    private readonly DeferredMails _deferredMails;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly ProblemWatch _nodes;
@@ -53,7 +53,7 @@ internal sealed class AlertLoop
         ILogger logger)
     {
         _options = options;
-        _outbox = new(send, time);
+        _deferredMails = new(send, time);
         _time = time;
         _logger = logger;
         _figures = figures;
@@ -91,6 +91,7 @@ internal sealed class AlertLoop
 
     /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
+        // A node reports its own problems even while its state is stale, so this job has no IfUpToDate.
         Guard("Watching the nodes").RepeatAsync(_nodes.TurnAsync, interval, stopping),
         Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
         Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
@@ -99,7 +100,7 @@ internal sealed class AlertLoop
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
         Guard("Sending deferred mails").RepeatAsync(
-            () => _outbox.TurnAsync(Addresses.Select(static to => to.Url), stopping), interval, stopping),
+            () => _deferredMails.TurnAsync(Addresses.Select(static to => to.Url), stopping), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
         RunNotifiersAsync(interval, stopping));
 
@@ -149,7 +150,10 @@ internal sealed class AlertLoop
         }
     }
 
-    /// <summary>An address keeps its notifier if only its secret changes, so the secret is looked up here.</summary>
+    /// <summary>
+    /// An address keeps its notifier if only its secret changes, so the secret is looked up here. If a reload has
+    /// removed the address, the message counts as cut off, for which the notifier records no result.
+    /// </summary>
     private Task<CallbackAnswer> NotifyAsync(
         AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken) =>
         Addresses.FirstOrDefault(to.Equals) is { } current
@@ -159,7 +163,8 @@ internal sealed class AlertLoop
     private async Task<CallbackAnswer> SendAsync(
         AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken)
     {
-        var sent = await _outbox.SendAsync(AlertFormat.Write(to, message, id, _time.GetUtcNow()), cancellationToken);
+        var sent = await _deferredMails.SendAsync(
+            AlertFormat.Write(to, message, id, _time.GetUtcNow()), cancellationToken);
         var answer = AlertFormat.Judge(to, sent);
         Interlocked.Increment(ref answer.IsOk ? ref _arrived : ref _failed);
         return answer;

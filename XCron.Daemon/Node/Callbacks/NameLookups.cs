@@ -31,8 +31,8 @@ internal sealed class NameLookups
     // The blocking lookup. It must end by itself, as the system's lookup does after its timeout.
     private readonly Func<string, IPAddress[]> _lookUp;
 
-    // The free threads for names that were found recently, and for others. They are separate, because clients can
-    // create tasks with many dead host names, and known names must not wait for these.
+    // Each item is a place: the right to start one thread. Known names, which were found recently, have places of their
+    // own, because clients can create tasks with many dead host names, and known names must not wait for these.
     private readonly Channel<bool> _places = NewPlaces();
     private readonly Channel<bool> _placesOfKnown = NewPlaces();
 
@@ -95,8 +95,8 @@ internal sealed class NameLookups
     private async Task<IPAddress[]> AskAsync(
         string name, Channel<bool> places, CancellationToken cancellationToken)
     {
-        if (Find(name) is { } known)
-            return await known.WaitAsync(cancellationToken);
+        if (FindUnderWay(name) is { } lookup)
+            return await lookup.WaitAsync(cancellationToken);
         if (!places.Reader.TryRead(out _))
             await WaitForPlaceAsync(places, cancellationToken);
         return await Begin(name, places).WaitAsync(cancellationToken);
@@ -104,7 +104,7 @@ internal sealed class NameLookups
 
     /// <summary>
     /// Waits for a free thread. The target is not to blame if other names occupy all threads, so this is a shortage and
-    /// not a failed attempt. A known name needs neither: its caller falls back on the last addresses.
+    /// not a failed attempt. For a known name the wait is only cancelled, and its last addresses are used.
     /// </summary>
     private async Task WaitForPlaceAsync(Channel<bool> places, CancellationToken cancellationToken)
     {
@@ -131,7 +131,7 @@ internal sealed class NameLookups
         }
     }
 
-    private Task<IPAddress[]>? Find(string name)
+    private Task<IPAddress[]>? FindUnderWay(string name)
     {
         lock (_gate)
             return _underWay.GetValueOrDefault(name);
@@ -146,10 +146,10 @@ internal sealed class NameLookups
         var answer = new TaskCompletionSource<IPAddress[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
-            if (_underWay.TryGetValue(name, out var known))
+            if (_underWay.TryGetValue(name, out var lookup))
             {
                 GiveBack(places);
-                return known;
+                return lookup;
             }
 
             _underWay.Add(name, answer.Task);
@@ -180,7 +180,8 @@ internal sealed class NameLookups
         }
         catch (Exception exception)
         {
-            // Any exception is passed to the callers. If all of them have cancelled, it does not matter.
+            // Any exception is passed to the callers. All of them may have cancelled, so the last line reads it, which
+            // keeps .NET from reporting it as unobserved.
             End(name, places);
             answer.SetException(exception);
             _ = answer.Task.Exception;

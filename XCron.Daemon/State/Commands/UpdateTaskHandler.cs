@@ -33,14 +33,16 @@ internal static class UpdateTaskHandler
         var name = definition.Utf8Name;
 
         // New due times need a new calendar plan. If the command has none, the owner plans the task again.
-        var proposed = record.Plan;
+        var proposedPlan = record.Plan;
         if (command.ReplacesDue)
-            proposed = command.Plan ?? PlanRules.Outdate(record.Plan);
+            proposedPlan = command.Plan ?? PlanRules.Outdate(record.Plan);
 
         // Refuse has checked these three lookups.
         tables.Queues.TryFind(definition, out var queue);
-        tables.Calendars.TryPlan(definition, proposed, out var plan);
+        tables.Calendars.TryPlan(definition, proposedPlan, out var plan);
         new LinkCheck(tables).FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: false);
+
+        // After a clock was ahead, a rewind makes the chain forget its early runs. None of them may be in progress.
         if (command.Rewinds && ChainRewind.IsBusy(tables, record, command.CorrectedMs))
             return new ApplyResult(ResultCode.RunGoingOn);
 
@@ -78,7 +80,7 @@ internal static class UpdateTaskHandler
         return code == ResultCode.Ok ? null : new ApplyResult(code);
     }
 
-    /// <summary>Whether the task is in a backfill, and the update changes what it runs after.</summary>
+    /// <summary>Whether the task is a step of a backfill, and the update changes what it runs after.</summary>
     public static bool RelinksStep(ITaskLookup state, TaskRecord record, EncodedDefinition definition) =>
         Backfills.FirstOf(record, state) is not null && definition.After != record.Definition.After;
 
@@ -302,6 +304,8 @@ internal static class UpdateTaskHandler
         var mayTakeNewBody = version.Has(Rule.WaitingRunsTakeUpdates);
         return record.Runs.Map(run =>
         {
+            // With a Body of null, a run sends its own body or else the task's. A run that has kept a body from an
+            // earlier update stays with that one.
             var needsOldBody = !run.HasOwnBody && !(mayTakeNewBody && run.IsUntouched);
             return run with { Body = needsOldBody ? run.Body ?? oldBody : null };
         });

@@ -140,7 +140,7 @@ internal sealed class HashIndex
 
     public void Add(uint hash, TaskId id)
     {
-        // Grows by a quarter when four fifths are used, so that never more than a third of the slots is free.
+        // Grows by a quarter when 80 % of the slots are used. Afterwards, 64 % are used.
         if ((Count + 1L) * 5 > _slots.Length * 4L)
             Resize(Math.Max(MinSlots, _slots.Length + (_slots.Length / 4)));
         Insert(new Slot { Hash = Math.Max(hash, 1), Id = id });
@@ -200,6 +200,7 @@ internal sealed class HashIndex
         _slots[position] = slot;
     }
 
+    /// <summary>Scales the hash to the table: a hash in the middle of all 32-bit values has the middle slot.</summary>
     private int HomeOf(uint hash) => (int)(((ulong)hash * (uint)_slots.Length) >> 32);
 
     private int Following(int position) => position + 1 == _slots.Length ? 0 : position + 1;

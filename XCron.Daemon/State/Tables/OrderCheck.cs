@@ -71,9 +71,10 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
             var known = before.FaultsOf(_before.GetValueOrDefault(task.Name, task));
             foreach (var fault in after.FaultsOf(task).Where(fault => !known.Any(old => IsSameFault(old, fault))))
             {
-                // Each fault names the changed task that causes it: the task itself, or else the nearest changed step
-                // at or before the other task, or before this one. A new cycle can also show at two tasks that neither
-                // have changed nor follow a changed task. Such a fault has no cause, and is left out.
+                // Each fault names the changed task that causes it. That is the task itself, if it has changed. Or else
+                // it is the nearest changed task up the chain, first from the other task and then from this one.
+                // A new cycle can also show at two tasks that neither have changed nor follow a changed task. Such a
+                // fault has no cause, and is left out.
                 var cause = _after.ContainsKey(task.Name)
                     ? task.Name
                     : causes.GetValueOrDefault(fault.Other) ?? causes.GetValueOrDefault(task.Name);
@@ -161,13 +162,18 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         return !isAwaited;
     }
 
-    /// <summary>The changed tasks, the steps after them, and the tasks that need any of these.</summary>
-    /// <param name="causes">Gets, for the changed tasks and their steps, the nearest changed task.</param>
+    /// <summary>The changed tasks, all tasks after them in their chains, and the tasks that need any of them.</summary>
+    /// <param name="causes">
+    /// Gets the nearest changed task up the chain, by name. If "b" runs after "a" and only "a" has changed, both "a"
+    /// and "b" get "a".
+    /// </param>
     private List<OrderTerms> FindAffected(Dictionary<string, string> causes)
     {
         List<string> names = [.. _after.Keys.Order(StringComparer.Ordinal)];
         List<OrderTerms> affected = [.. names.Select(name => _after[name]).OfType<OrderTerms>()];
         names.ForEach(name => causes[name] = name);
+
+        // The list grows in the loop, so the followers of followers are visited too.
         for (var index = 0; index < names.Count; index++)
         {
             var name = names[index];

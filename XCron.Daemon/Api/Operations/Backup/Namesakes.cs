@@ -15,7 +15,8 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// </summary>
 internal sealed class Namesakes(StateAccess state, IImportTarget target)
 {
-    // The periodic tasks of the file. None of them is a namesake, whatever name it has by now.
+    // The ids of the periodic tasks that were read from the file so far, and the names of those that are in a set. A
+    // task with one of these ids is no namesake, whatever name it has by now.
     private readonly HashSet<long> _readIds = [];
     private readonly HashSet<string> _readNames = new(StringComparer.Ordinal);
 
@@ -31,6 +32,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
         + "restore with replace, or delete that task",
         ApiReason.NameTaken);
 
+    /// <summary>Remembers a task of the file, so that it is not taken for the namesake of another.</summary>
     public void NoteRead(TaskRecordMessage task)
     {
         if (task.Definition.View.Type != TaskType.Periodic)

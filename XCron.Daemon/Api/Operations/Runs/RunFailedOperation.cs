@@ -54,6 +54,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         };
         var gate = new RepairGate(state, budget, caller.Role);
         var tally = new Tally();
+
+        // The caller may have meant a family with a "*" as a pattern, and is warned if that would select more tasks.
         var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
         tally.Warnings.Add(FamilyWarnings.WarningsOf(state.Tasks, family, static task => task.HasFailed));
         var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);
@@ -126,6 +128,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
     }
 
     /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>
+    /// <param name="opening">How many runs of the task the loop is opening just now.</param>
     private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, RepairItem item, int opening)
     {
         if (check.Account.OfRun(item.Seen!.Sequence) is not { } time)
@@ -135,6 +138,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         if (hasLostItsBody && !time.IsSettled)
             return Refusal(ResultCode.BodyForgotten);
 
+        // The time can still be retried, and its latest run is the one that this call has seen. Otherwise, the verdict
+        // is Known, which the response counts as existing.
         var isUnrepeated = Repair.ForNamed(time) is Repair.Retry && item.Means(time.Latest!);
         return isUnrepeated ? gate.Of(check, time, ask, opening) : new(RepairOutcome.Known);
 

@@ -17,6 +17,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
     /// A backlog is a problem if runs will miss their deadline, or if the limit for a host has held it back for
     /// late_after. Paused queues are left out, because the problem queue_paused counts their runs.
     /// </summary>
+    /// <param name="onlyAlerting">Whether to leave out the tasks with "alert": false.</param>
     public IEnumerable<(bool IsProblem, Finding Found)> Find(bool onlyAlerting = false) =>
         from backlog in recentRuns.FindBacklogs(new(settings.LateAfter) { OnlyAlerting = onlyAlerting })
         where !backlog.Limits.IsPaused && (backlog.IsLate || backlog.IsRunningOut)
@@ -78,13 +79,13 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         var slots = backlog.Limits.MaxConcurrent;
         var perSecond = backlog.Limits.MaxPerSecond;
 
-        // A queue with both limits that stays well below its rate is held back by something else.
-        var isBelowRate = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
-        if (perSecond > 0 && !isBelowRate)
+        // The rate is the limit, unless the queue also has max_concurrent and stays well below its rate.
+        var isHeldByOtherLimit = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
+        if (perSecond > 0 && !isHeldByOtherLimit)
             return Findings.OfRate;
 
-        // The limit for a host can be lower than max_concurrent, so that the queue never uses all its slots. Long jobs
-        // can use them all anyway, because a job keeps its slot after its request has ended.
+        // Reach says how many of the slots can have a request at one host. If these are fewer, the host is the limit.
+        // Long jobs can use all slots anyway, because a job keeps its slot after its request has ended.
         var reachesSlots = slots > 0 && (backlog.HasLongJobs || settings.Slots.Reach(slots) == slots);
         return reachesSlots ? Findings.OfSlots : Findings.OfHost;
     }

@@ -77,6 +77,8 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         var timezone = values[Timezone] ?? settings.DefaultTimezone;
         var parse = ScheduleParser.Parse(format, timezone, afterMs);
         var ambiguity = parse is ScheduleParse.UnknownTimezone ? null : ScheduleParser.FindAmbiguity(format);
+
+        // The preview treats the expression as that of a new task, so RefusedIfNew refuses it too.
         if (ambiguity is { Verdict: not Verdict.Warning })
         {
             response = new PreviewResponse
@@ -129,6 +131,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             return values[TaskFields.DayOff.Name] is not null ? TaskCalendar.NeedsCalendar(TaskFields.DayOff) : null;
         }
 
+        // The position of the word is its value in DayOff. 0 is the default, Skip, and -1 is an unknown word.
         var dayOff = values[TaskFields.DayOff.Name] is { } word ? TaskFields.DayOff.PositionOf(word) : 0;
         if (dayOff < 0)
             return values.Refuse(TaskFields.DayOff.Name, values[TaskFields.DayOff.Name]!);
@@ -165,6 +168,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         var times = new List<long>(count);
         while (times.Count < count)
         {
+            // NextAfter returns 0 if there is no further time.
             var nextMs = schedule.NextAfter(afterMs);
             if (nextMs <= afterMs)
                 break;
