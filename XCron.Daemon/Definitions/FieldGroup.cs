@@ -10,12 +10,17 @@ internal sealed class FieldGroup
     private readonly TaskField[] _fields;
 
     /// <param name="prefix">The prefix of field names in messages, such as "callback.", or empty.</param>
-    /// <param name="fields">In the order in which they are shown.</param>
+    /// <param name="fields">
+    /// In the order in which they are shown. Those that only an update has must come last, so that a field has the same
+    /// position here and in both tables.
+    /// </param>
     public FieldGroup(string prefix, TaskField[] fields)
     {
         _fields = fields;
         Create = TableOf(prefix, fields.Where(static field => !field.IsOnlyInUpdate), FieldUse.Create);
         Update = TableOf(prefix, fields, FieldUse.Update);
+
+        // Each field refers to the table for updates, because that one has all fields.
         for (var position = 0; position < fields.Length; position++)
         {
             fields[position].Table = Update;

@@ -50,9 +50,9 @@ internal sealed class CalendarPlanner
     /// <summary>Returns null if the task has no calendar, or if this node lacks its calendar or time zone.</summary>
     public static CalendarPlanner? Of(TaskRecord task, CalendarTable calendars)
     {
-        if (task.Plan is not { } plan || task.Definition.Calendar is not { } work)
+        if (task.Plan is not { } plan || task.Definition.Calendar is not { } calendarTerms)
             return null;
-        if (calendars.Find(work.Name) is not { } calendar)
+        if (calendars.Find(calendarTerms.Name) is not { } calendar)
             return null;
 
         // An interval such as "every 2 hours" needs any of its due times to count from. A task without a next due time
@@ -63,7 +63,7 @@ internal sealed class CalendarPlanner
             : Math.Max(plan.FirstMark, Math.Max(plan.UsedMark, plan.QueuedMark));
         var terms = task.Definition.Terms;
         return ScheduleParser.Parse(terms.Format, terms.Timezone, anchorMs) is ScheduleParse.Parsed parsed
-            ? new CalendarPlanner(parsed, work, calendar)
+            ? new CalendarPlanner(parsed, calendarTerms, calendar)
             : null;
     }
 
@@ -175,8 +175,8 @@ internal sealed class CalendarPlanner
 
         claim.NextDelayMs = claim.NextDueMs == task.NextDueMs ? task.NextDelayMs : due.DelayMs(claim.NextDueMs);
 
-        // A plan has a start only until it uses its first time. So long, it remembers the earliest first run that was
-        // ever planned. See FirstUnused.
+        // A plan has a start only until it uses its first time. Until then, it remembers the earliest first run that
+        // was ever planned. See FirstUnused.
         if (plan.StartMs != 0 && claim.NextDueMs != 0)
             plan.FirstMark = EarlierNonZero(plan.FirstMark, Schedule.MarkOf(claim.NextDueMs));
         return claim;
@@ -251,8 +251,9 @@ internal sealed class CalendarPlanner
         if (plan.StartMs == 0 || afterUsedMs == 0)
             return afterUsedMs;
 
-        // The first run that was planned is not dropped, even if it moves to before the start.
-        var plannedMs = plan.FirstMark == 0 ? 0 : Schedule.FirstUnused(plan.FirstMark - 1, 0);
+        // The first run that was planned is not dropped, even if it moves to before the start. To find where it is now,
+        // ask for the first due time whose mark is at least FirstMark.
+        var plannedMs = plan.FirstMark == 0 ? 0 : Schedule.FirstUnused(plan.FirstMark - 1, lastDueUnixMs: 0);
         var firstMs = EarlierNonZero(Schedule.NextAfter(plan.StartMs), plannedMs);
         return firstMs == 0 ? 0 : Math.Max(firstMs, afterUsedMs);
     }

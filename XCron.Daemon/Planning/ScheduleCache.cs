@@ -46,6 +46,7 @@ internal sealed class ScheduleCache
             _planners.Clear();
 
         // The calendar can have changed since the key was made. The planner is then not cached under that key.
+        // Nor is the planner of an interval, which counts from a due time of this one task.
         planner = CalendarPlanner.Of(task, calendars);
         if (planner is not null && planner.Hash == key.Hash && !ScheduleParser.CountsFromStart(terms.Format))
             _planners.Add(key, planner);

@@ -52,6 +52,7 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
             return null;
         }
 
+        // A field that lists all years from Low to High is stored like "*", as null.
         var isEveryYear = years?.Years!.Count > FieldSpec.Year.High - FieldSpec.Year.Low;
         var fields = new CrontabFields
         {
@@ -63,6 +64,8 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
             DaysOfWeek = (byte)ofWeek.Set,
             Signs = ofMonth.Signs with { Last = ofWeek.Signs.Last, Nth = ofWeek.Signs.Nth },
             Years = isEveryYear ? null : years?.Years,
+
+            // Only in plain cron can one day field be enough: "0 0 13 * FRI" is due on each 13th and on each Friday.
             DayMatchesBoth = dialect != Dialect.Cron
                 || FieldParser.BeginsWithStar(words[DayOfMonth]) || FieldParser.BeginsWithStar(words[DayOfWeek]),
             FollowsClock = FieldParser.BeginsWithStar(words[Minute]) || FieldParser.BeginsWithStar(words[Hour]),

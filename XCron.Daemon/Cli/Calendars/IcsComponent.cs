@@ -57,6 +57,8 @@ internal sealed partial class IcsComponent(int line, string name)
             var next = file[index];
             if (next is < 0x80 or > 0xBF || file[..index] is not [.., (byte)'\n', (byte)' ' or (byte)'\t'])
                 continue;
+
+            // The fold begins 3 bytes back with "\r\n ", and 2 bytes back with "\n ".
             var fold = index - (file[index - 3] == '\r' ? 3 : 2);
             file[fold..index].CopyTo(file[(fold + 1)..]);
             file[fold] = next;
@@ -99,6 +101,10 @@ internal sealed partial class IcsComponent(int line, string name)
 
     public IEnumerable<IcsProperty> All(string property) => _properties.Where(one => one.Name == property);
 
+    /// <summary>
+    /// Joins folded lines: a line that begins with a space or a tab continues the one before it, without that
+    /// character. Empty lines are left out.
+    /// </summary>
     private static IEnumerable<(int Line, string Content)> Unfold(string text)
     {
         var lines = text.Split('\n');
@@ -113,6 +119,10 @@ internal sealed partial class IcsComponent(int line, string name)
         }
     }
 
+    /// <summary>
+    /// The groups are the name, the parameters and the value. In "DTSTART;VALUE=DATE:20261001", they are "DTSTART",
+    /// ";VALUE=DATE" and "20261001". A colon within quotes does not end the parameters.
+    /// </summary>
     [GeneratedRegex("""^([A-Za-z0-9_-]+)((?:;(?>[^":]+|"[^"]*")*)?):(.*)$""")]
     private static partial Regex ContentLine();
 

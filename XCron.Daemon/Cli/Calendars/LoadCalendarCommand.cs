@@ -102,6 +102,8 @@ internal static class LoadCalendarCommand
 
         if (errors.Count > 0)
             throw FileProblem.Report(cli.Terminal, errors);
+
+        // Listed spans the dates of a file before --from and --through have cut them, and Days has those that are left.
         if (files.TrueForAll(static file => file is { Days.Count: 0, Listed: not null }))
             throw CommandException.Usage("--from and --through leave no dates; nothing was changed");
         return
@@ -124,6 +126,8 @@ internal static class LoadCalendarCommand
     private static JsonObject Merge(Invocation cli, CalendarResponse? stored, DaysFile[] files)
     {
         var kept = cli.Get(Replace) ? null : stored;
+
+        // For each listed date: true for a day off, and false for an extra working day.
         var isOff = (kept?.Off ?? []).Select(static date => (date, true))
             .Concat((kept?.On ?? []).Select(static date => (date, false))).ToDictionary();
         DateOnly[] keptDates = [.. isOff.Keys.Select(DateRanges.Parse)];

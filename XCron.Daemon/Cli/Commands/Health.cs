@@ -68,6 +68,8 @@ internal sealed record Health
 
         var alerts = await api.TryReadAsync<AlertListResponse>("listAlerts");
         var unlinked = await api.TryReadAsync<TaskListResponse>("listTasks", ("predecessor", "missing"));
+
+        // Type 1 selects the periodic tasks.
         var paused = await api.TryReadAsync<TaskListResponse>(
             "listTasks", ("state", "paused"), ("type", "1"), ("partial", "true"));
         var problems = Findings.Join(
@@ -77,18 +79,18 @@ internal sealed record Health
             [
                 .. Findings.Of(
                     FindingKinds.RunsOutstanding, Stats?.Outstanding?.Runs ?? Outstanding?.Runs.Count() ?? 0,
-                    Stats is null && Outstanding?.NextCursor is not null),
+                    hasMore: Stats is null && Outstanding?.NextCursor is not null),
                 .. Findings.OfQueues(Queues.Queues),
                 .. Findings.Of(
                     FindingKinds.PredecessorMissing,
                     [.. unlinked?.Tasks.Select(task => FoundOf(task) with { Detail = task.Format }) ?? []],
-                    unlinked?.NextCursor is not null),
+                    hasMore: unlinked?.NextCursor is not null),
                 .. Findings.Of(
                     FindingKinds.TasksFailing, Math.Max(Failing!.Tasks.Count(), Stats?.Failing.Tasks ?? 0),
-                    Stats is null && Failing.NextCursor is not null),
+                    hasMore: Stats is null && Failing.NextCursor is not null),
             ]);
         FoundTask[] unwatched = [.. paused?.Tasks.Where(static task => !task.Watched).Select(FoundOf) ?? []];
-        var notices = Findings.Of(FindingKinds.TasksPaused, unwatched, paused?.NextCursor is not null)
+        var notices = Findings.Of(FindingKinds.TasksPaused, unwatched, hasMore: paused?.NextCursor is not null)
             .Concat(Findings.OfHeld(alerts?.HeldBack ?? []));
         return new() { Ok = problems.Length == 0, Problems = Worded(problems), Notices = Worded(notices) };
 

@@ -11,10 +11,14 @@ namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
 /// Makes an incident of each problem that status finds by itself. So a new problem needs only its finding and its
-/// message. The other detectors serve kinds that have numbers of their own in the log, and status shows their
-/// incidents. The owner of <see cref="Notifier.Shard"/> watches the whole list. An address with a prefix has incidents
-/// of its own, its shares, and the node that sends to it watches the list of that team.
+/// message. The other detectors serve problems with an <see cref="IncidentKind"/> of their own, which status learns
+/// from their incidents.
 /// </summary>
+/// <remarks>
+/// The owner of <see cref="Notifier.Shard"/> watches all problems. An alert address with a prefix, such as "pay/", has
+/// separate incidents for the problems of that team. They are its <em>share</em>, and their name is the hash of the
+/// address. The node that sends to the address watches these problems.
+/// </remarks>
 /// <param name="problems">
 /// Returns the problems of a team, or all problems for null. A problem that another one causes neither begins nor ends
 /// an incident.
@@ -26,7 +30,10 @@ internal sealed class FindingDetector(
     /// <summary>A problem must last this long for an alert, and be gone this long for the news of its end.</summary>
     private static readonly TimeSpan MustLast = TimeSpan.FromMinutes(1);
 
-    /// <summary>Runs become a problem only after a time of their own. A takeover hides them only briefly.</summary>
+    /// <summary>
+    /// How long a problem of undone runs must be gone before its incident ends. This bridges a takeover, which hides
+    /// such runs briefly. Their alert does not wait at all, because runs become a problem only after some time anyway.
+    /// </summary>
     private static readonly TimeSpan RunsMustBeGone = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
@@ -42,22 +49,22 @@ internal sealed class FindingDetector(
         if (!tasks.Version.Has(Rule.FindingsAsIncidents))
             return [];
 
-        Incident[] findings = [.. open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)];
+        Incident[] incidents = [.. open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)];
 
         // The name of such an incident is its share. It is empty for the incidents that are for everybody.
-        var byShare = findings.ToLookup(static incident => incident.Name);
-        _subjects.KeepOnly(findings);
-        _lowestCounts = findings.ToDictionary(
+        var byShare = incidents.ToLookup(static incident => incident.Name);
+        _subjects.KeepOnly(incidents);
+        _lowestCounts = incidents.ToDictionary(
             static one => one.Opened, one => _lowestCounts.GetValueOrDefault(one.Opened, long.MaxValue));
 
         List<Reading> readings = [];
         if (tasks.Ownership.Of(Notifier.Shard) == self)
-            readings.AddRange([.. Read(new(null, ""), byShare[""]), .. EndSharesWithoutAddress(findings)]);
+            readings.AddRange([.. ReadFor(new(null, ""), byShare[""]), .. EndSharesWithoutAddress(incidents)]);
         foreach (var to in tasks.Version.Has(Rule.AllProblemsAlert) ? options.To : [])
         {
             var share = StoredFindings.ShareOf(to.Hash);
             if (to.Tasks is not null && Notifier.SenderOf(to.Hash, tasks) == self)
-                readings.AddRange(Read(new(to.Tasks, share), byShare[share]));
+                readings.AddRange(ReadFor(new(to.Tasks, share), byShare[share]));
         }
 
         return readings;
@@ -97,7 +104,7 @@ internal sealed class FindingDetector(
     private static Reading EndOf(Incident incident) =>
         new(incident.Kind, incident.Subject, Begins: false, Ends: true) { Detail = incident.Detail };
 
-    private IEnumerable<Reading> Read(Audience audience, IEnumerable<Incident> open)
+    private IEnumerable<Reading> ReadFor(Audience audience, IEnumerable<Incident> open)
     {
         var unmatched = open.ToDictionary(static incident => incident.Subject);
         var openFindings = unmatched.Values.OrderBy(static one => one.Opened)
@@ -106,6 +113,8 @@ internal sealed class FindingDetector(
             _problems.Find(audience), found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
 
         // Each current problem begins an incident or keeps its open one. If it is news again, it replaces that one.
+        // The subject comes from _subjects, so that a problem keeps its incident when its name changes, as from
+        // order/abc/cancel to order/*/cancel.
         foreach (var same in current.GroupBy(found => _subjects.Of(found, current, openFindings, audience.Share)))
         {
             var found = same.First();
@@ -143,10 +152,10 @@ internal sealed class FindingDetector(
         return Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(reported, found);
     }
 
-    private IEnumerable<Reading> EndSharesWithoutAddress(Incident[] findings)
+    private IEnumerable<Reading> EndSharesWithoutAddress(Incident[] incidents)
     {
         var listed = tasks.Alerts.Routes.Select(static route => StoredFindings.ShareOf(route.Address));
-        return from incident in findings
+        return from incident in incidents
                where incident.IsShare() && !listed.Contains(incident.Name)
                select EndOf(incident) with { IsQuiet = true };
     }

@@ -17,7 +17,8 @@ internal sealed class AccessTokens(OAuthClient client)
     /// <summary>After this part of its life, a token is renewed.</summary>
     private const double RenewedAfter = 0.75;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    // The limits of the pause between a reply and the next request. Within them, the server's Retry-After decides.
+    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
     /// <summary>A token is not sent in the last tenth of its life. That margin is at most this long.</summary>
@@ -49,9 +50,10 @@ internal sealed class AccessTokens(OAuthClient client)
             var usable = UsableFor(url, age);
             var pause = _lastReply is null ? TimeSpan.Zero : PauseAfter(_lastReply) - time.GetElapsedTime(_repliedAt);
 
-            // No token, and the last request has failed a moment ago: return that failure again.
+            // No token, and the last request has failed a moment ago: return that failure again. If the server has
+            // asked for more than the usual pause, the caller is told how much of the pause is left.
             if (usable is null && _lastReply is { Token: null } && pause > TimeSpan.Zero)
-                return _lastReply with { RetryAfter = _lastReply.RetryAfter > Pause ? pause : TimeSpan.Zero };
+                return _lastReply with { RetryAfter = _lastReply.RetryAfter > MinPause ? pause : TimeSpan.Zero };
 
             // Ask for a token if there is none, or if this one is ageing or was refused and the pause is over.
             if (usable is null
@@ -77,12 +79,18 @@ internal sealed class AccessTokens(OAuthClient client)
         }
     }
 
-    private static TimeSpan PauseAfter(TokenReply reply) =>
-        reply.RetryAfter < Pause ? Pause : reply.RetryAfter < MaxPause ? reply.RetryAfter : MaxPause;
+    private static TimeSpan PauseAfter(TokenReply reply)
+    {
+        if (reply.RetryAfter < MinPause)
+            return MinPause;
+        return reply.RetryAfter < MaxPause ? reply.RetryAfter : MaxPause;
+    }
+
+    private static TimeSpan MarginOf(TimeSpan life) => life / 10 < MaxMargin ? life / 10 : MaxMargin;
 
     private TokenReply? UsableFor(string url, TimeSpan age)
     {
-        if (_granted is not { Life: var life } || age >= life - (life / 10 < MaxMargin ? life / 10 : MaxMargin))
+        if (_granted is not { Life: var life } || age >= life - MarginOf(life))
             return null;
 
         // While the token server fails, a token that should be replaced is better than none. But if this URL has

@@ -39,7 +39,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var nowMs = query.MissesNothing ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
         var found = new FirstFew<TaskRun, RunCursor>(query.MaxRuns);
         var times = new Dictionary<ScheduleKey, List<long>>();
-        var terms = new byte[ScheduleKey.UsualBytes];
+        var keyBuffer = new byte[ScheduleKey.UsualBytes];
         using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : new TaskScan(tasks);
         scan.DueByMs = query.UntilMs;
         while (scan.MoveNext())
@@ -47,7 +47,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
             var task = new TaskFrame(scan.Frame);
             if (!MayHaveRunsIn(query, task) || !Offer(found, query, task, task.NextDueMs))
                 continue;
-            if (ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
+            if (ScheduleKey.Of(task, keyBuffer, tasks.Calendars) is not { } key)
                 continue;
 
             if (!times.TryGetValue(key, out var later))
@@ -227,8 +227,8 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
 /// <summary>Everything that determines the due times of a periodic task from its next time on.</summary>
 /// <param name="Terms">The encoded type, expression and time zone from the beginning of the definition. They stay
 /// encoded, because decoding them for each task would be slow.</param>
-/// <param name="Next">The next time. For intervals, whose times differ between tasks, it is rounded to 10
-/// seconds.</param>
+/// <param name="Next">The next time. For intervals, whose times differ between tasks, it is the number of the
+/// 10-second step that contains the time.</param>
 /// <param name="EndAtMs">The task's end_at, or 0 if it has none.</param>
 /// <param name="RunsLeft">How many runs max_runs still allows. long.MaxValue means no limit.</param>
 internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Next, long EndAtMs, long RunsLeft)
@@ -240,8 +240,8 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
     public (CalendarTerms Terms, WorkCalendar Days)? Calendar { get; init; }
 
     /// <summary>Returns the key of a task, or null if it runs only once.</summary>
-    /// <param name="terms">A buffer for the terms. The key is valid until the buffer is used again.</param>
-    public static ScheduleKey? Of(in TaskFrame task, byte[] terms, CalendarTable calendars)
+    /// <param name="buffer">A buffer for the terms. The key is valid until the buffer is used again.</param>
+    public static ScheduleKey? Of(in TaskFrame task, byte[] buffer, CalendarTable calendars)
     {
         var definition = task.Definition.Bytes;
 
@@ -249,7 +249,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
         var termsBytes = 0;
         var endAtMs = 0L;
         var runsLeft = long.MaxValue;
-        CalendarTerms? work = null;
+        CalendarTerms? calendarTerms = null;
         var reader = new WireReader(definition);
         while (!reader.AtEnd)
         {
@@ -272,7 +272,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
                     break;
                 case DefinitionTag.Calendar:
                     reader.ReadBytes();
-                    work = task.Definition.Calendar;
+                    calendarTerms = task.Definition.Calendar;
                     break;
                 case var tag:
                     reader.Skip(tag);
@@ -281,14 +281,18 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
         }
 
         var encodedTerms = definition[..termsBytes];
+
+        // An interval has one of these two characters, as in "@every 1h" or "rate(1 hour)". So has "@daily".
         var mayBeInterval = encodedTerms.ContainsAny("@("u8);
         return new ScheduleKey(
-            encodedTerms.TryCopyTo(terms) ? terms.AsMemory(0, termsBytes) : encodedTerms.ToArray(),
+            encodedTerms.TryCopyTo(buffer) ? buffer.AsMemory(0, termsBytes) : encodedTerms.ToArray(),
             mayBeInterval ? task.NextDueMs / DueTable.StepMs : task.NextDueMs,
             endAtMs,
             runsLeft)
         {
-            Calendar = work is { } rule && calendars.Find(rule.Name) is { } calendar ? (rule, calendar.Days) : null,
+            Calendar = calendarTerms is { } rule && calendars.Find(rule.Name) is { } calendar
+                ? (rule, calendar.Days)
+                : null,
         };
     }
 
@@ -300,7 +304,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
         var terms = TaskDefinition.Parser.ParseFrom(Terms.Span);
         if (ScheduleParser.Parse(terms.Format, terms.Timezone, startMs) is not ScheduleParse.Parsed parsed)
             return null;
-        return Calendar is var (work, days) ? work.RuleBy(days).Apply(parsed) : parsed.Schedule;
+        return Calendar is var (rule, days) ? rule.RuleBy(days).Apply(parsed) : parsed.Schedule;
     }
 
     public bool Equals(ScheduleKey other) =>

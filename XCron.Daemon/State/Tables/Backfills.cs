@@ -16,8 +16,9 @@ namespace XCron.Daemon.State.Tables;
 /// The first task stores which step and time have the turn. That turn is in one of these states:
 /// <list type="table">
 /// <item><term>Open</term> The step has the run. Its owner sends it like a manual run.</item>
-/// <item><term>Failed</term> The step keeps the run as its stopped run, until a person retries or dismisses it.</item>
-/// <item><term>Stopped</term> A pause or a restore has set stopped_by, and no further run is opened.</item>
+/// <item><term>Failed</term> The step keeps the failed run in StoppedRun, until a person retries or dismisses it. This
+/// does not set StoppedBy.</item>
+/// <item><term>Stopped</term> A pause or a restore has set the backfill's StoppedBy, so no run is opened.</item>
 /// </list>
 /// The log entry that ends a run also opens the next one, so no crash comes between them. If a run is unknown, as after
 /// a restore, it is opened again. Its id follows from the backfill alone, so the service recognises it.
@@ -79,22 +80,22 @@ internal sealed class Backfills(StateTables tables)
     /// Links the steps to the backfill of this task, and lets the backfill run, also after a stop. The links are set
     /// each time, because a restore may have left steps that do not know of the backfill.
     /// </summary>
-    public void GoOn(TaskId id, long nowMs)
+    public void GoOn(TaskId firstId, long nowMs)
     {
-        var backfill = tables.Find(id)!.Backfill!.Active!;
+        var backfill = tables.Find(firstId)!.Backfill!.Active!;
         foreach (var step in StepsOf(backfill))
         {
             // Later repetitions must get higher numbers than all that the backfill will use.
             var lastSequence = RepeatsRuns(backfill) ? backfill.FirstSequence + backfill.Total - 1 : 0;
             Change(step with
             {
-                Backfill = (step.Backfill ?? BackfillState.None) with { FirstTask = id },
+                Backfill = (step.Backfill ?? BackfillState.None) with { FirstTask = firstId },
                 RunSequence = Math.Max(step.RunSequence, lastSequence),
             });
         }
 
-        ChangeBackfill(id, static changed => changed.StoppedBy = "");
-        Advance(id, nowMs);
+        ChangeBackfill(firstId, static changed => changed.StoppedBy = "");
+        Advance(firstId, nowMs);
     }
 
     public void Cancel(TaskRecord first, long nowMs)
@@ -102,8 +103,9 @@ internal sealed class Backfills(StateTables tables)
         var backfill = first.Backfill!.Active!;
         foreach (var step in StepsOf(backfill).Where(static step => step.Runs.OfBackfill is not null))
         {
-            // Before StepsDoneByHand, a step that was done by hand kept its waiting run. So a step can still have
-            // several runs of the backfill, and this rule ends them all.
+            // Withdraw and EndWaiting each handle only the step's first run of the backfill. A step can have several,
+            // because before StepsDoneByHand it kept its waiting run when it was done by hand. So with that rule, there
+            // is one pass for each run.
             var runs = tables.Version.Has(Rule.StepsDoneByHand) ? step.Runs.Count(static run => run.IsOfBackfill) : 1;
             for (; runs > 0; runs--)
                 Change(BackfillRules.EndWaiting(BackfillRules.Withdraw(tables.Find(step.Id)!), nowMs));
@@ -175,9 +177,14 @@ internal sealed class Backfills(StateTables tables)
     /// The steps that have yet to do the current time, and whose predecessors have passed it on. In the list of steps,
     /// each step comes right before the steps that follow it, and these have a greater depth. The first task has the
     /// depth 0, and no predecessor in the backfill.
+    /// <para>
+    /// For example, B and D follow A, and C follows B. The list is A (depth 0), B (1), C (2), D (1). If B has the turn,
+    /// the result is B and D, because C still waits for B.
+    /// </para>
     /// </summary>
     private static IEnumerable<BackfillStep> NextSteps(Backfill backfill)
     {
+        // The step that has the turn is never too deep.
         var depth = int.MaxValue;
         foreach (var step in backfill.Steps.Skip(backfill.Step))
         {
@@ -240,14 +247,14 @@ internal sealed class Backfills(StateTables tables)
         if (run.Status == RunStatus.Ok)
             PassTurn(first.Id, leavesOutLaterSteps: false, run.EndMs);
         else
-            SetStopped(task, run with { Answer = "", Message = "", Log = "" });
+            SetStoppedRun(task, run with { Answer = "", Message = "", Log = "" });
         Advance(first.Id, run.EndMs);
     }
 
     /// <summary>Passes the turn on until a step has a run that is open or has failed.</summary>
-    private void Advance(TaskId id, long nowMs)
+    private void Advance(TaskId firstId, long nowMs)
     {
-        while (tables.Find(id) is { Backfill.Active: { } backfill } first)
+        while (tables.Find(firstId) is { Backfill.Active: { } backfill } first)
         {
             // The step is missing, as after a restore that has left it out.
             if (tables.Find(TurnOf(backfill)) is not { } step)
@@ -264,7 +271,7 @@ internal sealed class Backfills(StateTables tables)
             // If Monday's import was dismissed, Monday's report has nothing to work on, and is left out too.
             if (isDone || run?.Ended is { IsDismissed: true })
             {
-                PassTurn(id, leavesOutLaterSteps: !isDone, nowMs);
+                PassTurn(firstId, leavesOutLaterSteps: !isDone, nowMs);
                 continue;
             }
 
@@ -283,6 +290,7 @@ internal sealed class Backfills(StateTables tables)
     /// </summary>
     private void Open(TaskAccount step, Backfill backfill, FinishedRun? failed, long nowMs)
     {
+        // Open and Reopen below raise the revision themselves, so this calls tables.Change and not Change.
         var task = step.Task;
         if (failed is null)
         {
@@ -301,10 +309,10 @@ internal sealed class Backfills(StateTables tables)
     /// <summary>
     /// Gives the turn to the next step. After the last step comes the next time, or the backfill ends.
     /// </summary>
-    private void PassTurn(TaskId id, bool leavesOutLaterSteps, long nowMs)
+    private void PassTurn(TaskId firstId, bool leavesOutLaterSteps, long nowMs)
     {
-        SetStopped(TurnOf(tables.Find(id)!.Backfill!.Active!), null);
-        var backfill = tables.Find(id)!.Backfill!.Active!;
+        SetStoppedRun(TurnOf(tables.Find(firstId)!.Backfill!.Active!), null);
+        var backfill = tables.Find(firstId)!.Backfill!.Active!;
         var steps = backfill.Steps;
         var next = backfill.Step + 1;
         // The followers of a step come right after it in the list, and have a greater depth.
@@ -312,15 +320,15 @@ internal sealed class Backfills(StateTables tables)
             next++;
         if (next < steps.Count)
         {
-            ChangeBackfill(id, changed => changed.Step = next);
+            ChangeBackfill(firstId, changed => changed.Step = next);
         }
         else if (backfill.Times.Count == 1)
         {
-            End(id, nowMs, isDone: true);
+            End(firstId, nowMs, isDone: true);
         }
         else
         {
-            ChangeBackfill(id, static changed =>
+            ChangeBackfill(firstId, static changed =>
             {
                 changed.Step = 0;
                 changed.Done = changed.Done + 1;
@@ -330,11 +338,12 @@ internal sealed class Backfills(StateTables tables)
         }
     }
 
-    private void End(TaskId id, long nowMs, bool isDone = false)
+    private void End(TaskId firstId, long nowMs, bool isDone = false)
     {
-        foreach (var step in StepsOf(tables.Find(id)!.Backfill!.Active!).Where(static one => one.Backfill is not null))
+        var backfill = tables.Find(firstId)!.Backfill!.Active!;
+        foreach (var step in StepsOf(backfill).Where(static one => one.Backfill is not null))
             Change(step with { Backfill = step.Backfill! with { FirstTask = default, StoppedRun = null } });
-        ChangeBackfill(id, changed =>
+        ChangeBackfill(firstId, changed =>
         {
             if (isDone)
             {
@@ -358,15 +367,15 @@ internal sealed class Backfills(StateTables tables)
     private IEnumerable<TaskRecord> StepsOf(Backfill backfill) =>
         backfill.Steps.Select(step => tables.Find(new TaskId(step.TaskId))).OfType<TaskRecord>();
 
-    private void SetStopped(TaskId id, FinishedRun? run)
+    private void SetStoppedRun(TaskId stepId, FinishedRun? run)
     {
-        if (tables.Find(id) is { Backfill: { } state } step && state.StoppedRun != run)
+        if (tables.Find(stepId) is { Backfill: { } state } step && state.StoppedRun != run)
             Change(step with { Backfill = state with { StoppedRun = run } });
     }
 
-    private void ChangeBackfill(TaskId id, Action<Backfill> change)
+    private void ChangeBackfill(TaskId firstId, Action<Backfill> change)
     {
-        var first = tables.Find(id)!;
+        var first = tables.Find(firstId)!;
         Change(first with { Backfill = first.Backfill!.WithLast(change) });
     }
 

@@ -135,7 +135,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             foreach (var (head, key, nextMs) in _first.Take())
             {
                 var steps = StepsOf(key, nextMs, query.Steps);
-                var chain = new Stack<(TaskId Id, UpcomingRow? Before)>([(head, null)]);
+                var chain = new Stack<(TaskId Id, UpcomingRow? Predecessor)>([(head, null)]);
                 while (steps.Count > 0 && chain.TryPop(out var next))
                 {
                     var task = state.Tasks.Find(next.Id);
@@ -144,15 +144,19 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                     var isPaused = task.Phase == TaskPhase.Paused;
                     var blocker = Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog
                         ? reports.Of(backlog, task).WithWords(language)
-                        : next.Before?.WaitsFor;
+                        : next.Predecessor?.WaitsFor;
                     var row = RowOf(task.Id, task.Definition) with
                     {
                         Description = ScheduleWords.Of(task, EncodedDefinition.Decode(task.DefinitionBytes), language),
-                        Predecessor = next.Before?.TaskId,
-                        Paused = isPaused || next.Before is { Paused: true },
-                        PausedUntil = isPaused ? Moment.OrNull(task.Pause?.UntilMs ?? 0) : next.Before?.PausedUntil,
+                        Predecessor = next.Predecessor?.TaskId,
+                        Paused = isPaused || next.Predecessor is { Paused: true },
+                        PausedUntil =
+                            isPaused ? Moment.OrNull(task.Pause?.UntilMs ?? 0) : next.Predecessor?.PausedUntil,
+
+                        // A blocking run for which one only has to wait, as when it is running normally, is not shown.
                         WaitsFor = blocker?.Next?.Action == NextActions.Wait ? null : blocker,
-                        QueuePaused = task.Queue is { Limits.IsPaused: true } || next.Before is { QueuePaused: true },
+                        QueuePaused =
+                            task.Queue is { Limits.IsPaused: true } || next.Predecessor is { QueuePaused: true },
                         Frequent = IsFrequent(steps.Sum(static step => step.Runs)),
                         Steps = steps,
                     };

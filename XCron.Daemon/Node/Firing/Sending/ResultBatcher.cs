@@ -132,6 +132,7 @@ internal sealed class ResultBatcher(
     /// <summary>The oldest results that fit into one command.</summary>
     private FinishAttempts Next()
     {
+        // An allowance for the tag and the length that protobuf writes before each result.
         const int Overhead = 8;
         var command = new FinishAttempts { Session = SessionMessage.Of(self) };
         var bytes = 0;
@@ -181,12 +182,14 @@ internal sealed class ResultBatcher(
     /// <summary>Whether enough attempts are still to be made to fill a command that is not full yet.</summary>
     private bool ShouldCollect(int recorded)
     {
-        var open = _load.OpenAttempts + _load.OverdueTasks;
+        var attemptsAndDueTasks = _load.OpenAttempts + _load.OverdueTasks;
         lock (_gate)
         {
             var isBurst = recorded >= ManyResults;
             var hasRoomInCommand = _waiting.Count < options.MaxResultsPerCommand;
-            var areManyToCome = open - _load.UnrecordedResults >= options.MaxResultsPerCommand;
+
+            // An attempt stays open until its result is recorded. So those that have a result are subtracted.
+            var areManyToCome = attemptsAndDueTasks - _load.UnrecordedResults >= options.MaxResultsPerCommand;
             return isBurst && hasRoomInCommand && areManyToCome && !_isComplete;
         }
     }
