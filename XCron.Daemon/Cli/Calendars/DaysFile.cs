@@ -21,12 +21,15 @@ internal sealed class DaysFile
 {
     private const int MaxErrors = 50;
 
+    /// <summary>The line number of a problem that has no line of its own.</summary>
+    private const int WholeFile = 0;
+
     /// <summary>A file that spans at least this many days gets a warning if most of them are off.</summary>
     private const int MinDaysForWarning = 60;
 
     /// <summary>
-    /// A list of trading days looks like a list of days off. This many unmarked weekdays in a row can still be a
-    /// closure, and get a warning.
+    /// A list of trading days can be mistaken for a list of days off. If at least this many unmarked dates
+    /// <see cref="LookLikeWorkingDays"/>, the file gets a warning. They can still be a closure.
     /// </summary>
     private const int MinWeekdaysForWarning = 11;
 
@@ -34,7 +37,7 @@ internal sealed class DaysFile
     private const int MinWeekdaysForRefusal = 20;
 
     /// <summary>
-    /// A run of this many unmarked weekdays is refused even if the rest of the file looks like holidays.
+    /// Each stretch of this many unmarked dates is also tested by itself, as the rest of the file can be holidays.
     /// </summary>
     private const int WeekdaysOfQuarter = 60;
 
@@ -67,7 +70,7 @@ internal sealed class DaysFile
         foreach (var date in Days.Keys.Where(date => !Wants(new(date))).ToArray())
             Days.Remove(date);
         if (Days.Count == 0 && Listed is { } all)
-            Warn(0, $"has dates from {all.First:O} to {all.Last:O}, but none within --from and --through");
+            Warn(WholeFile, $"has dates from {all.First:O} to {all.Last:O}, but none within --from and --through");
     }
 
     public DaysFormat Format { get; }
@@ -112,17 +115,11 @@ internal sealed class DaysFile
         foreach (var date in days.Dates)
         {
             Days.TryAdd(date, isOff);
-            if (!Wants(new(date)))
-                continue;
-            if (date.Year < WorkCalendar.FirstYear)
-                Refuse(line, $"{date:O} must be from {WorkCalendar.FirstYear} on; --from leaves out earlier dates");
-            else if (date.Year > WorkCalendar.LastYear)
-                Refuse(line, $"{date:O} must not be after {WorkCalendar.LastYear}; --through leaves out later dates");
-            else if (Days[date] != isOff)
-                Refuse(line, $"{date:O} is listed as a day off and as a working day");
-            else
-                continue;
-            return false;
+            if (Wants(new(date)) && WhyRefused(date, isOff) is { } why)
+            {
+                Refuse(line, why);
+                return false;
+            }
         }
 
         return true;
@@ -130,8 +127,10 @@ internal sealed class DaysFile
 
     public void Refuse(int line, string message)
     {
-        if (Errors.Count <= MaxErrors)
-            Errors.Add(Errors.Count < MaxErrors ? new(line, message) : new(0, $"has more than {MaxErrors} errors"));
+        if (Errors.Count < MaxErrors)
+            Errors.Add(new(line, message));
+        else if (Errors.Count == MaxErrors)
+            Errors.Add(new(WholeFile, $"has more than {MaxErrors} errors"));
     }
 
     public void Warn(int line, string message) => Warnings.Add(new(line, message));
@@ -140,13 +139,18 @@ internal sealed class DaysFile
     private static string? RefusalOf(string year, CalendarJson read) =>
         read.Read(Encoding.UTF8.GetBytes($$"""{"name": "file", "holiday_cn": [{{year}}]}"""))?.Message;
 
-    /// <summary>The line of the first day that is refused by itself, or 0.</summary>
+    /// <summary>
+    /// The API's error names no line. So this reads each day as a yearly file of its own, and returns the line of the
+    /// first day that is refused. If the year itself is wrong, or no single day is, it returns <see cref="WholeFile"/>.
+    /// </summary>
     private static int LineOfRefusal(string text)
     {
         var root = JsonFile.Read(text, []);
         var year = JsonOf(root["year"]);
-        var days = RefusalOf($$"""{"year": {{year}}, "days": []}""", new()) is null ? root["days"] : null;
-        return (days as FileValue.Array)?.Items.Find(day => RefusalOf(Alone(day), new()) is not null)?.Line ?? 0;
+        var isYearValid = RefusalOf($$"""{"year": {{year}}, "days": []}""", new()) is null;
+        if (!isYearValid || root["days"] is not FileValue.Array days)
+            return WholeFile;
+        return days.Items.Find(day => RefusalOf(Alone(day), new()) is not null)?.Line ?? WholeFile;
 
         string Alone(FileValue day)
         {
@@ -166,6 +170,16 @@ internal sealed class DaysFile
     private static bool LookLikeWorkingDays(DateOnly[] dates) =>
         dates.Length * 2 > new DaySpan(dates[0], dates[^1]).Count
         && Enum.GetValues<DayOfWeek>().Any(day => dates.Count(date => date.DayOfWeek == day) * 20 <= dates.Length);
+
+    /// <summary>Returns the error of a date that is already in <see cref="Days"/>, or null.</summary>
+    private string? WhyRefused(DateOnly date, bool isOff)
+    {
+        if (date.Year < WorkCalendar.FirstYear)
+            return $"{date:O} must be from {WorkCalendar.FirstYear} on; --from leaves out earlier dates";
+        if (date.Year > WorkCalendar.LastYear)
+            return $"{date:O} must not be after {WorkCalendar.LastYear}; --through leaves out later dates";
+        return Days[date] != isOff ? $"{date:O} is listed as a day off and as a working day" : null;
+    }
 
     private void ReadLines(string[] lines)
     {
@@ -190,12 +204,12 @@ internal sealed class DaysFile
 
         Through = read.Through;
         foreach (var (date, isOff) in read.ListedDays)
-            Add(0, new(date), isOff ? DayMark.Off : DayMark.Working);
+            Add(WholeFile, new(date), isOff ? DayMark.Off : DayMark.Working);
         if (Through is null)
-            Warn(0, "has no days, because the holidays of its year are not published yet");
+            Warn(WholeFile, "has no days, because the holidays of its year are not published yet");
     }
 
-    /// <summary>All unmarked dates if they look like working days, or else the first 60 in a row that do.</summary>
+    /// <summary>All unmarked dates if they look like working days, or else the first stretch that does.</summary>
     private DateOnly[]? FindLikelyWorkingDays()
     {
         DateOnly[] dates = [.. _unmarked];
@@ -209,7 +223,9 @@ internal sealed class DaysFile
     {
         if (Listed is not { } all)
         {
-            Refuse(0, "has no dates of days off or working days; must be a list of dates such as 2026-10-01, a table, "
+            Refuse(
+                WholeFile,
+                "has no dates of days off or working days; must be a list of dates such as 2026-10-01, a table, "
                 + "ICS, or a file of holiday-cn");
             return;
         }
@@ -219,13 +235,13 @@ internal sealed class DaysFile
         if (weekdays is not null)
         {
             (weekdays.Length < MinWeekdaysForRefusal ? Warnings : Errors).Add(new(
-                0,
+                WholeFile,
                 $"has most weekdays from {weekdays[0]:O} to {weekdays[^1]:O} as days off. If they are trading or "
                 + "working days, list them under the header trade_date. If not, write a range, or mark each with off"));
         }
         else if (all.Count >= MinDaysForWarning && daysOff * 2 > all.Count && !HasUsualDays)
         {
-            Warn(0, $"has {daysOff} days off in {all.Count} days; for trading days, add the header trade_date");
+            Warn(WholeFile, $"has {daysOff} days off in {all.Count} days; for trading days, add the header trade_date");
         }
     }
 }

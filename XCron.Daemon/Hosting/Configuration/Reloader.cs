@@ -36,14 +36,22 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
             before.Main.IsPipe ? before.Main : ConfigurationFile.Read(Current.Environment, _optionPath),
             SharedSecretRules.ReadFile(Current.Values, Current.Environment));
 
-        // Leave the files alone while they are changing, or if they are those in force and no refusal is left to clear.
-        if (!isAsked && (_seen != before || (_seen == new Files(Current.File, Current.SecretFile) && HasSucceeded)))
-            return;
+        if (!isAsked)
+        {
+            var isChanging = _seen != before;
+            if (isChanging)
+                return;
+
+            // After a refusal, even the files in force are loaded again, because that clears the refusal.
+            var isInForce = _seen == new Files(Current.File, Current.SecretFile);
+            if (isInForce && HasSucceeded)
+                return;
+        }
 
         var outcome = ConfigurationLoader.LoadAgain(Current, _seen.Main);
         var errors = outcome is ConfigurationOutcome.Refused refused
             ? refused.Errors
-            : [.. Emptied((ConfigurationOutcome.Run)outcome)];
+            : [.. ErrorsOfEmptiedSettings((ConfigurationOutcome.Run)outcome)];
         var refusal = errors.Count == 0 ? null : string.Join(' ', errors);
         if (refusal is null)
             Apply((ConfigurationOutcome.Run)outcome, apply, logger);
@@ -53,7 +61,7 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
     }
 
     /// <summary>A half-saved file can be valid, and must not open the API or silence the alerts.</summary>
-    private IEnumerable<string> Emptied(ConfigurationOutcome.Run newer) =>
+    private IEnumerable<string> ErrorsOfEmptiedSettings(ConfigurationOutcome.Run newer) =>
         from key in Settings.All
         where key.IsReloadable && HasItems(Current, key) && !HasItems(newer, key)
         select $"{newer.File}: {key.Label} would become empty, so the file may be missing or half saved; if you "
@@ -64,9 +72,9 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
 
     private void Apply(ConfigurationOutcome.Run newer, Action<XCronOptions> apply, ILogger logger)
     {
-        var changed = Settings.All.Where(key => newer.Values.Differs(key, Current.Values))
-            .ToLookup(static key => key.IsReloadable, static key => key.Label);
-        List<string> reloaded = [.. changed[true]];
+        var changed = Settings.All.Where(key => newer.Values.Differs(key, Current.Values)).ToList();
+        var reloaded = changed.Where(static key => key.IsReloadable).Select(static key => key.Label).ToList();
+        var needRestart = changed.Where(static key => !key.IsReloadable).Select(static key => key.Label).ToList();
         if (!newer.Options.Credentials.SequenceEqual(Current.Options.Credentials))
             reloaded.Add($"[[{CredentialsRules.Table}]]");
         if (!newer.Options.SharedSecrets.SequenceEqual(Current.Options.SharedSecrets))
@@ -75,8 +83,8 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
         apply(Current.Options);
 
         logger.Reloaded(reloaded.Count > 0 ? string.Join(", ", reloaded) : "nothing");
-        if (changed.Contains(false))
-            logger.RestartNeeded(string.Join(", ", changed[false]));
+        if (needRestart.Count > 0)
+            logger.RestartNeeded(string.Join(", ", needRestart));
         foreach (var key in Settings.All.Where(key => key.IsReloadable && newer.Values.IsOverridden(key)))
             logger.SettingOverridden(key.Label, newer.Values.WhereFirst(key));
     }

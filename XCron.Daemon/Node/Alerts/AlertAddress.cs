@@ -24,22 +24,24 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
     private const string SecretParameter = "secret=";
     private const string TasksMark = "#prefix=";
 
-    private static readonly (string Prefix, AlertProduct Product)[] Products =
+    private static readonly (string ProductMark, AlertProduct Product)[] Products =
     [
         ("slack+", AlertProduct.Slack), ("dingtalk+", AlertProduct.DingTalk), ("feishu+", AlertProduct.Feishu),
         ("wecom+", AlertProduct.WeCom), ("teams+", AlertProduct.Teams), ("telegram+", AlertProduct.Telegram),
         ("", AlertProduct.Webhook),
     ];
 
-    private readonly string _prefix;
+    private readonly string _productMark;
     private readonly string[] _secrets;
 
-    private AlertAddress(AlertProduct product, string prefix, Uri url, string secret)
+    private AlertAddress(AlertProduct product, string productMark, Uri url, string secret)
     {
         Product = product;
-        _prefix = prefix;
+        _productMark = productMark;
         Url = url;
         Secret = secret;
+
+        // Any segment of the path and any value in the query can be a token, and a text can quote it escaped or not.
         _secrets = product == AlertProduct.Mail ? [secret] :
         [
             .. url.AbsolutePath.Split('/')
@@ -71,7 +73,7 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
     /// in the configuration or on the secret for signatures.
     /// </summary>
     public ulong Hash => BinaryPrimitives.ReadUInt64LittleEndian(
-        SHA256.HashData(Encoding.UTF8.GetBytes(_prefix + Url.AbsoluteUri + Ending)));
+        SHA256.HashData(Encoding.UTF8.GetBytes(_productMark + Url.AbsoluteUri + Ending)));
 
     private string Ending => Tasks is null ? "" : TasksMark + Tasks;
 
@@ -92,8 +94,9 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
             return true;
         }
 
-        var (prefix, product) = Products.First(known => text.StartsWith(known.Prefix, StringComparison.Ordinal));
-        if (text.Length > MaxLength || !Uri.TryCreate(text[prefix.Length..], UriKind.Absolute, out var url)
+        var (productMark, product) =
+            Products.First(known => text.StartsWith(known.ProductMark, StringComparison.Ordinal));
+        if (text.Length > MaxLength || !Uri.TryCreate(text[productMark.Length..], UriKind.Absolute, out var url)
             || (url.Scheme != Uri.UriSchemeHttps && url.Scheme != Uri.UriSchemeHttp)
             || url.UserInfo.Length > 0 || url.Fragment.Length > 0)
         {
@@ -103,7 +106,7 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
         var secret = "";
         if (product is AlertProduct.DingTalk or AlertProduct.Feishu)
             (url, secret) = TakeSecret(url);
-        address = new AlertAddress(product, prefix, url, secret) { Tasks = tasks };
+        address = new AlertAddress(product, productMark, url, secret) { Tasks = tasks };
         return address is not { Product: AlertProduct.Telegram, ChatId: null or "" };
     }
 
@@ -118,7 +121,7 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
     public override int GetHashCode() => Url.GetHashCode();
 
     /// <summary>Returns the address without secrets.</summary>
-    public override string ToString() => $"{_prefix}{Url.GetLeftPart(UriPartial.Authority)}/…{Ending}";
+    public override string ToString() => $"{_productMark}{Url.GetLeftPart(UriPartial.Authority)}/…{Ending}";
 
     private static (Uri Url, string Secret) TakeSecret(Uri url)
     {

@@ -9,9 +9,10 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Sends alerts to one address. Each node has a notifier for each of its addresses, but only one node has the turn.
+/// Sends alerts to one address. Each node has a notifier for each of its addresses, but only one node is the sender.
 /// If it dies or cannot deliver, another node continues. The log contains which messages an address has received. So an
-/// address gets a message twice only if the response is lost, or if a node loses the turn before it has recorded it.
+/// address gets a message twice only if the response is lost, or if a node stops being the sender before it has
+/// recorded the message.
 /// </summary>
 internal sealed class Notifier(
     AlertAddress to,
@@ -41,7 +42,7 @@ internal sealed class Notifier(
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
     private readonly FamilyPauses _families = new(tasks, time);
-    private bool _hasTurn;
+    private bool _isSender;
 
     // When this node first saw news that waits for a message. Null if none waits.
     private long? _newsSince;
@@ -61,7 +62,7 @@ internal sealed class Notifier(
 
     private bool IsForPeople => to.Product != AlertProduct.Webhook;
 
-    /// <summary>The session that has the turn for an address.</summary>
+    /// <summary>The session that now sends the messages for an address.</summary>
     public static OwnerSession SenderOf(ulong address, ITaskReader tasks) => tasks.Version.Has(Rule.AlertsTakeTurns)
         ? AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership)
         : tasks.Ownership.Of(Shard);
@@ -78,14 +79,14 @@ internal sealed class Notifier(
 
         if (SenderOf(to.Hash, tasks) != self)
         {
-            GiveUpTurn();
+            StopBeingSender();
             return;
         }
 
         var state = ReadState();
-        if (!_hasTurn && IsForPeople)
+        if (!_isSender && IsForPeople)
             _families.Recall(state, to.Hash);
-        _hasTurn = true;
+        _isSender = true;
         if (state.Addresses.Count == 0)
         {
             // Until it knows an address, the state forgets an incident as soon as it ends.
@@ -120,9 +121,9 @@ internal sealed class Notifier(
             await DeliverAsync(message, received, stopping);
     }
 
-    private void GiveUpTurn()
+    private void StopBeingSender()
     {
-        _hasTurn = false;
+        _isSender = false;
         _newsSince = null;
 
         // Another node has delivered, so earlier failures must not delay the next message.
@@ -154,7 +155,8 @@ internal sealed class Notifier(
 
     /// <summary>
     /// Returns the state with the incidents for this address. With a prefix, these are those of its tasks, its
-    /// shares, and the fact that the table is full, because its tasks can then fail without being named.
+    /// shares, and the fact that the table is full, because its tasks can then fail without being named. A share is the
+    /// part of a problem that concerns one team, and is stored for one address.
     /// </summary>
     private AlertState ReadState()
     {
@@ -283,7 +285,7 @@ internal sealed class Notifier(
 
     /// <summary>
     /// The time since the oldest event or the last message, whichever is later. This includes the time in which other
-    /// nodes had the turn, so restarts do not postpone a message. It is too short if this node's clock is behind, so
+    /// nodes were the sender, so restarts do not postpone a message. It is too short if this node's clock is behind, so
     /// <see cref="MustWait"/> has a timer of its own too.
     /// </summary>
     private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long received)
@@ -317,14 +319,15 @@ internal sealed class Notifier(
     {
         ulong[] sharing =
             [.. options.To.Where(other => other.Url == to.Url).Select(static other => other.Hash).Order()];
-        var turn = time.GetUtcNow().ToUnixTimeSeconds() / (long)Together.TotalSeconds;
-        return IsForPeople && sharing.Length > 1 && sharing[turn % sharing.Length] != to.Hash;
+        var period = time.GetUtcNow().ToUnixTimeSeconds() / (long)Together.TotalSeconds;
+        return IsForPeople && sharing.Length > 1 && sharing[period % sharing.Length] != to.Hash;
     }
 
     /// <summary>The last event that this address has received. Null if the state does not know the address.</summary>
     private long? LastReceivedOf(AlertState state) =>
         state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
 
+    /// <param name="received">The last event that the address has now received. 0 adds nothing to what it has.</param>
     private RecordAlert RecordOf(long received)
     {
         var record = new RecordAlert { Address = to.Hash, Told = received };

@@ -123,6 +123,8 @@ internal sealed class OutageWatch(
             _unreported = null;
     }
 
+    private static bool IsInLimitedQueue(TaskRecord task) => task.Queue is { Limits.AreNone: false };
+
     /// <summary>False for an old renewal that this node applies while it catches up.</summary>
     private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;
 
@@ -152,7 +154,7 @@ internal sealed class OutageWatch(
         }
     }
 
-    /// <summary>Whether the outages in the state leave less than a minute of this one.</summary>
+    /// <summary>Whether the outages in the state already cover this one, except for less than a minute.</summary>
     private bool IsReported(Finding outage)
     {
         var fromMs = outage.Since!.Value.UnixMs;
@@ -166,7 +168,10 @@ internal sealed class OutageWatch(
     private void NoteAlive(long atMs)
     {
         var limitMs = NowMs + MinGapMs;
-        _aliveMs = Math.Min(Math.Max(_aliveMs, atMs <= limitMs ? atMs : 0), limitMs);
+        var believedMs = atMs <= limitMs ? atMs : 0;
+
+        // The limit also applies to the former value, because this node's clock may have been set back since.
+        _aliveMs = Math.Min(Math.Max(_aliveMs, believedMs), limitMs);
     }
 
     /// <summary>Null if the gap was no outage.</summary>
@@ -186,8 +191,7 @@ internal sealed class OutageWatch(
             count += Backlog.CountDue(task, tasks, gap.ToMs);
 
             // Only a run that nothing else kept waiting proves that no node was there.
-            if (task.Runs.IsEmpty && task.Queue is not { Limits.AreNone: false }
-                && tasks.Order.HoldOf(task, task.NextDueMs) is null)
+            if (task.Runs.IsEmpty && !IsInLimitedQueue(task) && tasks.Order.HoldOf(task, task.NextDueMs) is null)
                 firstMs = Math.Min(firstMs, task.NextRunMs);
         }
 

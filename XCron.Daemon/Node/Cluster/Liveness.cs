@@ -53,6 +53,7 @@ internal sealed class Liveness(
             var behind = 0;
             foreach (var other in members.Where(member => member.Id != raft.Self))
             {
+                // Side is 1 for ahead, and -1 for behind. It is null for an unknown clock, which counts as both.
                 var side = _clocks.GetValueOrDefault(other.Id)?.Side;
                 ahead += side is null or > 0 ? 1 : 0;
                 behind += side is null or < 0 ? 1 : 0;
@@ -69,15 +70,16 @@ internal sealed class Liveness(
 
     public void SessionRenewed(LiveSession session)
     {
-        // The other node read its clock at some time during the renewal, so the middle of that time is the best
-        // estimate. While this process replays an old log, the estimate would be wrong, but then MaySend is false.
+        // The renewal has the time that the other node's clock showed up to one trip ago, where a trip is how long the
+        // slowest recent renewal took. Half a trip is the best estimate of that age. While this process replays an old
+        // log, the estimate would be wrong, but then MaySend is false.
         var now = time.GetUtcNow();
         var trip = TimeSpan.FromMilliseconds(Math.Max(session.LastRenewal.SlowestMs, lease.SlowestMs));
-        var read = DateTimeOffset.FromUnixTimeMilliseconds(session.LastRenewal.NowMs);
+        var otherClock = DateTimeOffset.FromUnixTimeMilliseconds(session.LastRenewal.NowMs);
         var heard = new HeardSession(session, time.GetTimestamp(), now)
         {
             // SlowestMs is 0 until the other node has timed a renewal of its own. The trip is unknown until then.
-            ClockOffset = session.LastRenewal.SlowestMs > 0 && lease.MaySend ? read + (trip / 2) - now : null,
+            ClockOffset = session.LastRenewal.SlowestMs > 0 && lease.MaySend ? otherClock + (trip / 2) - now : null,
             ClockOffsetError = trip / 2,
         };
         var id = session.Session.Node;
@@ -88,7 +90,7 @@ internal sealed class Liveness(
         if (heard.ClockOffset is { } offset && id != raft.Self && raft.Membership.Find(id) is { } member)
         {
             _clocks.GetOrAdd(id, _ => new ClockWatch(member, trace)).Measured(offset, heard.ClockOffsetError);
-            ClusterTime.Heard(id, read, trip, isTrusted: !session.LastRenewal.Unfit);
+            ClusterTime.Heard(id, otherClock, trip, isTrusted: !session.LastRenewal.Unfit);
         }
 
         ClusterTime.Agree(raft.Membership);
@@ -114,7 +116,7 @@ internal sealed class Liveness(
 
     /// <summary>
     /// Ends each session that has not been renewed for longer than it holds. Nothing happens if a newer renewal is
-    /// applied first.
+    /// applied first, or while this process may itself have missed renewals (<see cref="Lease.MayJudge"/>).
     /// </summary>
     public async Task EndSilentAsync()
     {

@@ -19,13 +19,16 @@ internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
     /// <summary>Failures that are further apart have nothing to do with each other.</summary>
     private const int MaxGapIntervals = 30;
 
-    /// <summary>
-    /// A spell ends after so many successes in a row, or if the last write succeeded and the last failure is so many
-    /// intervals old.
-    /// </summary>
+    /// <summary>A spell ends after so many successes in a row.</summary>
+    private const int RecoverySuccesses = 5;
+
+    /// <summary>If the last write succeeded, the last failure counts only for so many intervals.</summary>
     private const int RecoveryIntervals = 5;
 
+    /// <summary>The writes mostly fail if a spell has at least so many more failures than successes.</summary>
     private const int MinLead = 3;
+
+    /// <summary>The lead grows no further, so that the successes can soon catch up even after a long spell.</summary>
     private const int MaxLead = 10;
 
     // The failures of the spell minus its successes, at most MaxLead. 0 if there is no spell.
@@ -37,7 +40,10 @@ internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
 
     private TimeSpan MaxGap => (MaxGapIntervals * interval) + requestTimeout;
 
-    /// <summary>How long the last failure counts. If clients write rarely, their next write is waited for.</summary>
+    /// <summary>
+    /// How long the last failure counts: twice the longest gap between two failures of the spell, within limits. So the
+    /// spell does not end between two writes just because clients write rarely.
+    /// </summary>
     private TimeSpan Patience =>
         TimeSpan.FromTicks(Math.Clamp(2 * _longestGap.Ticks, MinSpellIntervals * interval.Ticks, MaxGap.Ticks));
 
@@ -67,7 +73,7 @@ internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
             return;
 
         _successesInRow++;
-        var hasRecovered = _successesInRow == RecoveryIntervals || now - _last > Patience;
+        var hasRecovered = _successesInRow == RecoverySuccesses || now - _last > Patience;
         _lead = hasRecovered ? 0 : _lead - 1;
     }
 

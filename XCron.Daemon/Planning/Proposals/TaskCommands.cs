@@ -61,7 +61,7 @@ internal static class TaskCommands
     public static byte[] EncodeDeleteCalendar(string name) =>
         new TaskCommand { DeleteCalendar = new DeleteCalendar { Name = name } }.ToByteArray();
 
-    /// <summary>The code of the result is the number of granted claims.</summary>
+    /// <summary>The result has no ResultCode. Its code is the number of granted claims.</summary>
     public static byte[] EncodeClaims(OwnerSession session, long nowMs, IEnumerable<ClaimRun> claims)
     {
         var command = new ClaimRuns { Session = SessionMessage.Of(session), NowMs = nowMs };
@@ -72,7 +72,9 @@ internal static class TaskCommands
     /// <inheritdoc cref="EncodeClaims(OwnerSession, long, IEnumerable{ClaimRun})"/>
     public static byte[] EncodeClaims(ClaimRuns command) => new TaskCommand { Claim = command }.ToByteArray();
 
-    /// <summary>The code of the result is the number of recorded attempts. The other attempts were outdated.</summary>
+    /// <summary>
+    /// The result has no ResultCode. Its code is the number of recorded attempts. The other attempts were outdated.
+    /// </summary>
     public static byte[] EncodeFinish(OwnerSession session, IEnumerable<FinishAttempt> attempts)
     {
         var command = new FinishAttempts { Session = SessionMessage.Of(session) };
@@ -128,6 +130,8 @@ internal static class TaskCommands
 
     public static byte[] EncodeAlert(RecordAlert alert) => new TaskCommand { Alert = alert }.ToByteArray();
 
+    /// <summary>Raises the cluster version to the newest one that this release knows.</summary>
+    /// <param name="nowMs">The time of a cluster's first raise is taken for its beginning. 0 means none.</param>
     public static byte[] EncodeRaise(long nowMs = 0) =>
         new TaskCommand { Raise = new RaiseVersion { Version = (uint)ClusterVersions.Newest, NowMs = nowMs } }
             .ToByteArray();
@@ -140,6 +144,7 @@ internal static class TaskCommands
         End = new EndSession { Session = session.LastRenewal.Session, Proposed = session.LastRenewal.Proposed },
     }.ToByteArray();
 
+    /// <summary>Takes the shards away from a node, for this number of renewals.</summary>
     public static byte[] EncodeDrain(NodeId node, int renewals) =>
         new TaskCommand { Drain = new DrainSession { NodeId = node.Value, Renewals = renewals } }.ToByteArray();
 }

@@ -155,18 +155,19 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     }
 
     /// <summary>Adds a task of the file to the command. Returns why it cannot be written, or null.</summary>
-    /// <param name="unit">
-    /// Collects the tasks of a replacing unit. Null for a follower that only joins a predecessor.
+    /// <param name="line">The record that was read from the task's line in the file.</param>
+    /// <param name="effects">
+    /// Collects what a replacing unit does, for its warnings. Null for a follower that only joins a predecessor.
     /// </param>
     /// <param name="shown">Collects the replaced tasks for the response.</param>
-    private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? unit, List<ReplacedTask> shown)
+    private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? effects, List<ReplacedTask> shown)
     {
         var restored = RestoredTask.RecordOf(line, queue: null, target.Queues);
         var nowMs = state.NowMs;
         var joined = restored.IsFollower ? FindJoined(restored.Definition) : null;
         restored = WithWatch(restored, joined);
 
-        var replaced = unit is null ? null : FindReplaced(line);
+        var replaced = effects is null ? null : FindReplaced(line);
         if (replaced is not null)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
@@ -198,10 +199,10 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         var message = SnapshotFormat.MessageOf(restored with { Links = null });
         message.Predecessor = line.Predecessor;
         message.Followers.Add(line.Followers);
-        if (unit is not null)
+        if (effects is not null)
         {
             RestoredTask.Pause(message, Pause!);
-            unit.Add(replaced, restored);
+            effects.Add(replaced, restored);
         }
 
         command.Items.Add(new RestoreItem { Task = message });
@@ -266,7 +267,10 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// <summary>Finds a task by its name in the file, even if the cluster has it under another name.</summary>
     private TaskRecord? FindInCluster(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
 
-    /// <summary>Makes the log refuse the command if this task of the cluster has changed in the meantime.</summary>
+    /// <summary>
+    /// Makes the log refuse the command if this task of the cluster has changed in the meantime. Older cluster versions
+    /// do not know this check. They allow no replacing either, and a follower joins its predecessor unchecked.
+    /// </summary>
     private void Expect(Restore command, TaskRecord task, bool isReplaced)
     {
         var expected = new ExpectedTask { TaskId = task.Id.Value, Revision = task.Revision, Replace = isReplaced };

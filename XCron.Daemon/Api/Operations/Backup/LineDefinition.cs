@@ -70,7 +70,7 @@ internal static class LineDefinition
 
     /// <summary>
     /// Whether a task is imported although it has finished. If a task of a set were missing, the next apply would start
-    /// it again. A follower in order can still get times from its predecessor.
+    /// it again. A follower with in_order can still get times from its predecessor.
     /// </summary>
     public static bool IsKeptWhenFinished(TaskLine line)
     {
@@ -115,8 +115,8 @@ internal static class LineDefinition
         if (hasBegun)
         {
             // The schedule was valid when the task was stored, so it must not be refused because its times have passed
-            // since. It is therefore checked as of time 0. Any DueMs other than 0 keeps the validator from computing a
-            // due time.
+            // since. It is therefore checked as of time 0. The validator computes a due time if DueMs is 0, so the
+            // create time stands in if the task has no due time. That value is not stored as a due time.
             fields.DueMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
             checkedAtMs = 0;
         }

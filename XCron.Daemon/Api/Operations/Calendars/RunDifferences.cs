@@ -75,6 +75,7 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
         if (times.LastMs == 0)
             return [beforeFirstRun];
 
+        // LastMs ends the whole schedule. If it is on a later day, this part ends before it begins, and so is empty.
         var afterLastRun = day with { StartMs = times.LastMs + 1 };
         return [beforeFirstRun, afterLastRun];
     }
@@ -85,6 +86,9 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     private static Period Between(long oneMs, long otherMs) => oneMs == 0 || otherMs == 0
         ? new Period(Math.Max(oneMs, otherMs), long.MaxValue)
         : new Period(Math.Min(oneMs, otherMs), Math.Max(oneMs, otherMs));
+
+    /// <summary>The earlier of two times. If one is 0, it is the other.</summary>
+    private static long Earlier(long oneMs, long otherMs) => Between(oneMs, otherMs).StartMs;
 
     private bool IsMove(RunChange dropped, RunChange added) =>
         dropped.Before is { } from && added.After is { } to && dropped.Runs == added.Runs
@@ -123,5 +127,5 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     }
 
     /// <summary>Returns the first time at or after fromMs at which either version is due.</summary>
-    private long NextFrom(long fromMs) => Between(before.NextFrom(fromMs), after.NextFrom(fromMs)).StartMs;
+    private long NextFrom(long fromMs) => Earlier(before.NextFrom(fromMs), after.NextFrom(fromMs));
 }

@@ -204,7 +204,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>For a task that is not in order: says what may still be sent in spite of the dismissal.</summary>
     private Wording? WarningOfFurtherSending()
     {
-        // With retry.for, the dismissal ends the retries. Only an attempt that has already gone out may still do work.
+        // With retry.for, the dismissal ends the retries. Only an attempt that has already gone out may still do work:
+        // that of a run that waits for no further attempt, or a long job that a worker may have.
         if (_task.RetriesForTime)
         {
             var mayStillWork = _task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork);
