@@ -28,7 +28,7 @@ internal static partial class Mistakes
         }
     }
 
-    /// <summary>Appends a name to a message, if the written one is a slip of the fingers for it.</summary>
+    /// <summary>Appends "did you mean" to the message if the written word is a typo of one of the names.</summary>
     public static string Suggest(string message, string written, IEnumerable<string> names)
     {
         var maxSlips = written.TrimStart('-').Length < 8 ? 1 : 2;
@@ -58,10 +58,11 @@ internal static partial class Mistakes
         // Words after "--" are meant as arguments, whatever they look like.
         var literal = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Select(token => token.Value);
         var words = values.Select(token => token.Value).Concat(parsed.UnmatchedTokens).Except(literal);
-        var option = words.FirstOrDefault(word => word is ['-', '-' or (>= 'A' and <= 'z'), ..])?.Split('=')[0];
+        var option = words.FirstOrDefault(LooksLikeOption)?.Split('=')[0];
 
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
         {
+            // "xcron recover" is not in the tree of commands, so it is added at the top level.
             var names = command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
             return Suggest(
                 $"\"{UrlSecrets.Hide(word)}\" is not a command", word,
@@ -72,16 +73,20 @@ internal static partial class Mistakes
         {
             var names = command.Options.Union(GlobalOptions.All).Select(each => each.Name);
             var message = $"{option} is not an option of \"{HelpText.PathOf(command)}\"";
-            return Array.Find(Synonyms, same => same.Contains(option))?.Intersect(names).FirstOrDefault() is { } meant
-                ? Ask(message, meant)
-                : Suggest(message, option, names);
+            var synonym = Array.Find(Synonyms, same => same.Contains(option))?.Intersect(names).FirstOrDefault();
+            return synonym is null ? Suggest(message, option, names) : Ask(message, synonym);
         }
 
         var extra = parsed.UnmatchedTokens.Select(UrlSecrets.Hide).FirstOrDefault();
-        return extra is null ? null
-            : command.Arguments.Count == 0 ? $"\"{HelpText.PathOf(command)}\" takes only options, not \"{extra}\""
+        if (extra is null)
+            return null;
+        return command.Arguments.Count == 0
+            ? $"\"{HelpText.PathOf(command)}\" takes only options, not \"{extra}\""
             : $"\"{extra}\" is one argument too many. Put a value with spaces or * in quotes";
     }
+
+    /// <summary>True for "--dryrun" and "-x", but not for "-" or "-1".</summary>
+    private static bool LooksLikeOption(string word) => word is ['-', '-' or (>= 'A' and <= 'z'), ..];
 
     private static string? Invalid(ParseResult parsed)
     {

@@ -8,15 +8,15 @@ namespace XCron.Daemon.Hosting;
 internal static class PoolThreads
 {
     /// <summary>The threads of the log, the timing loop and the runtime, and some spare ones.</summary>
-    private const int Others = 16;
+    private const int OtherThreads = 16;
 
-    private static readonly int Most = Math.Max(32, 2 * Environment.ProcessorCount);
+    private static readonly int PoolSize = Math.Max(32, 2 * Environment.ProcessorCount);
 
     /// <returns>Why this process cannot run, or null.</returns>
     public static string? StartAll()
     {
         // Try it with normal threads first, because a failure in the pool would end the process.
-        var needed = Most + Others;
+        var needed = PoolSize + OtherThreads;
         var started = StartTogether(needed, static wait => new Thread(() => wait()) { IsBackground = true }.Start());
         if (started < needed)
         {
@@ -24,12 +24,13 @@ internal static class PoolThreads
                 + "TasksMax of systemd, pids.max of the control group, or --pids-limit of the container.\n";
         }
 
-        ThreadPool.GetMinThreads(out var usual, out var ports);
-        ThreadPool.SetMinThreads(Most, ports);
-        ThreadPool.SetMaxThreads(Most, Math.Max(Most, ports));
+        // The pool starts threads without delay only up to its minimum. So the minimum is raised until all exist.
+        ThreadPool.GetMinThreads(out var usualMin, out var ioThreads);
+        ThreadPool.SetMinThreads(PoolSize, ioThreads);
+        ThreadPool.SetMaxThreads(PoolSize, Math.Max(PoolSize, ioThreads));
         StartTogether(
-            Most, static wait => ThreadPool.QueueUserWorkItem(static work => work(), wait, preferLocal: false));
-        ThreadPool.SetMinThreads(usual, ports);
+            PoolSize, static wait => ThreadPool.QueueUserWorkItem(static work => work(), wait, preferLocal: false));
+        ThreadPool.SetMinThreads(usualMin, ioThreads);
         return null;
     }
 
@@ -46,7 +47,7 @@ internal static class PoolThreads
             for (; started < count; started++)
                 start(Wait);
         }
-        catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
+        catch (Exception failure) when (failure is OutOfMemoryException or ThreadStartException)
         {
             // No more threads can be started.
         }

@@ -28,15 +28,16 @@ internal static partial class CommandLines
     {
         var first = zone.DateOf(sinceMs);
         var last = zone.DateOf(untilMs - 1);
-        return $"xcron backfill {target} --from "
-            + $"{(zone.StartOf(first) == sinceMs ? $"{first:O}" : Exact(sinceMs, zone))} "
-            + $"--to {(zone.EndOf(last) == untilMs - 1 ? $"{last:O}" : Exact(untilMs - 1, zone))}"
-            + (again ? " --again" : "");
+
+        // --to includes its time. A limit at the edge of a day is written as a date, such as 2026-03-02.
+        var from = zone.StartOf(first) == sinceMs ? $"{first:O}" : Exact(sinceMs, zone);
+        var to = zone.EndOf(last) == untilMs - 1 ? $"{last:O}" : Exact(untilMs - 1, zone);
+        return $"xcron backfill {target} --from {from} --to {to}" + (again ? " --again" : "");
     }
 
     /// <summary>
     /// Returns a dry run that repeats the whole days from one run to another, with all their steps. The dry run prints
-    /// the real command. The real command names its plan, so it is safe to type twice.
+    /// the real command with --plan. A plan is sent only once, so that command is safe to type twice.
     /// </summary>
     public static string RepeatDays(string target, long firstMs, long lastMs, Zone zone) =>
         Backfill(target, zone.StartOf(zone.DateOf(firstMs)), zone.EndOf(zone.DateOf(lastMs)) + 1, again: true, zone)
@@ -50,8 +51,9 @@ internal static partial class CommandLines
     public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused --replace";
 
     /// <param name="verb">Such as retry.</param>
-    /// <param name="tasks">Has a family or a pattern.</param>
-    /// <param name="team">Null for all of them. Teams whose prefixes differ only in a number share a family.</param>
+    /// <param name="tasks">Has a family or a pattern. Its LastRun is "failed" or null.</param>
+    /// <param name="team">The prefix of one team, or null for all teams. Teams such as shop/1/ and shop/2/ share a
+    /// family, so the command may need --prefix.</param>
     public static string ForFamily(string verb, ActionFilter tasks, string? team = null)
     {
         var name = (tasks.Match ?? tasks.Family)!;

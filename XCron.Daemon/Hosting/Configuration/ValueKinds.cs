@@ -88,11 +88,16 @@ internal static partial class ValueKinds
         return OfStruct<TimeSpan>(
             string.Create(
                 CultureInfo.InvariantCulture, $"a whole number of milliseconds from {min} to {max}{OrDuration}"),
-            raw => whole.Read(RawValue.OfNumber(raw.Number ?? raw.Text ?? "")) is { Requirement: null } reading
-                ? TimeSpan.FromMilliseconds(reading.Value)
-                : DurationMs(raw) is { } ms && ms >= min && ms <= max ? TimeSpan.FromMilliseconds((int)ms)
-                : null,
+            Read,
             span => span.TotalMilliseconds.ToString(CultureInfo.InvariantCulture));
+
+        TimeSpan? Read(RawValue raw)
+        {
+            // A reading without a Requirement is valid. The number may be in quotes.
+            if (whole.Read(RawValue.OfNumber(raw.Number ?? raw.Text ?? "")) is { Requirement: null } reading)
+                return TimeSpan.FromMilliseconds(reading.Value);
+            return DurationMs(raw) is { } ms && ms >= min && ms <= max ? TimeSpan.FromMilliseconds((int)ms) : null;
+        }
     }
 
     public static ValueKind<bool> Flag() =>
@@ -167,11 +172,18 @@ internal static partial class ValueKinds
         var password = Text(1, MaxPasswordCharacters);
         return Of<IReadOnlyList<string>>(
             $"empty, or {password.Expectation}, or a list of at most {SharedSecrets.MaxCount} such texts",
-            raw => (raw.Text is "" ? [] : raw.Text is null ? raw.Items : [raw]) is { } items
+            raw => ItemsOf(raw) is { } items
                 && items.Count <= SharedSecrets.MaxCount && items.All(item => password.Read(item).Requirement is null)
                     ? [.. items.Select(static item => item.Text!)]
                     : null,
             static items => items is [] ? Quote("") : $"[{string.Join(", ", items.Select(Quote))}]");
+
+        static IReadOnlyList<RawValue>? ItemsOf(RawValue raw) => raw.Text switch
+        {
+            "" => [],
+            null => raw.Items,
+            _ => [raw],
+        };
     }
 
     public static ValueKind<IReadOnlyList<ApiKeyHash>> ApiKeys() =>

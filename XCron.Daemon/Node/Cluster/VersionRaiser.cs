@@ -29,17 +29,18 @@ internal sealed class VersionRaiser(
     /// <summary>Ends when the cluster has the newest version.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        MemberOutcome? logged = null;
+        MemberOutcome? lastRefusal = null;
         while (await RaiseAsync(stopping) is not MemberOutcome.Done and var answer)
         {
-            if (answer is MemberOutcome.Refused refused && refused != logged)
+            if (answer is MemberOutcome.Refused refused && refused != lastRefusal)
             {
                 trace.VersionStays(tasks.Version.Name(), refused.Why);
-                logged = refused;
+                lastRefusal = refused;
                 _settled.TrySetResult();
             }
 
-            await Task.Delay(logged is null ? options.LeastBackoff : options.MostBackoff, time, stopping);
+            // A missing leader is soon replaced. A refusal usually lasts until a person acts, so the wait is longer.
+            await Task.Delay(lastRefusal is null ? options.LeastBackoff : options.MostBackoff, time, stopping);
         }
 
         trace.VersionInForce(tasks.Version.Name());
@@ -58,16 +59,22 @@ internal sealed class VersionRaiser(
         var obstacles = await AskMembersAsync(cancellationToken);
         var raise = TaskCommands.EncodeRaise(time.GetUtcNow().ToUnixTimeMilliseconds());
         var outcome = obstacles.Count == 0 ? await raft.ProposeAsync(raise) : null;
+
+        // Whatever the outcome is, another node may have raised the version meanwhile.
+        if (IsRaised)
+            return new MemberOutcome.Done();
         return outcome switch
         {
-            _ when IsRaised => new MemberOutcome.Done(),
+            // Nothing was proposed.
             null => new MemberOutcome.Refused(string.Join("; ", obstacles)),
             ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } => new MemberOutcome.Refused("the disk is full"),
             _ => new MemberOutcome.NoLeader(),
         };
     }
 
-    /// <summary>Returns one text for each member that prevents the raise.</summary>
+    /// <summary>
+    /// Returns one text for each member that prevents the raise. If the members change meanwhile, all are asked again.
+    /// </summary>
     private async Task<List<string>> AskMembersAsync(CancellationToken cancellationToken)
     {
         while (true)

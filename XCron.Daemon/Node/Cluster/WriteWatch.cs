@@ -6,8 +6,8 @@ namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>
 /// Passes this node's proposals on, and knows whether they mostly fail. Each urgency has its own tally, so renewals
-/// that succeed do not hide creates or claims that fail. In each interval, it follows only the first proposal of each
-/// urgency, so all others allocate nothing. Thread-safe.
+/// that succeed do not hide creates or claims that fail. In each interval, it <em>follows</em> only the first proposal
+/// of each urgency: it awaits the outcome and counts it. So all others allocate nothing. Thread-safe.
 /// </summary>
 /// <param name="interval">The time between two turns.</param>
 /// <param name="requestTimeout">How long a proposal waits for its outcome.</param>
@@ -45,16 +45,17 @@ internal sealed class WriteWatch(
     /// <summary>The longest spell of failures that is going on. Null if there is none.</summary>
     public FailingWrites? Read()
     {
-        var origin = time.GetUtcNow() - Now;
+        var originUtc = time.GetUtcNow() - Now;
         lock (_gate)
         {
             var spells = _tallies.Select(tally => tally.FindSpell(Now));
-            return spells.MaxBy(static spell => spell?.Last - spell?.First) is var (first, last)
+            var longest = spells.MaxBy(static spell => spell?.Last - spell?.First);
+            return longest is var (first, last)
                 ? new() { FirstMs = UnixMsOf(first), LastMs = UnixMsOf(last) }
                 : null;
         }
 
-        long UnixMsOf(TimeSpan at) => (origin + at).ToUnixTimeMilliseconds();
+        long UnixMsOf(TimeSpan at) => (originUtc + at).ToUnixTimeMilliseconds();
     }
 
     /// <summary>Call this once in each interval, from one thread at a time.</summary>
@@ -64,7 +65,8 @@ internal sealed class WriteWatch(
         if (!_hasFailed)
             return;
 
-        // A single node does not renew its session. In place of renewals, it writes a command that changes nothing.
+        // After a failure, only further writes show whether writing works again. A single node does not renew its
+        // session, so in place of renewals it writes a command that changes nothing.
         _hasFailed = false;
         if (membership.IsAlone)
             await FollowAsync(TaskCommands.EncodeProbe(), ProposalUrgency.Vital);

@@ -62,18 +62,18 @@ internal sealed class OutcomeCounts
     }
 
     /// <summary>
-    /// Adds the counts to the steps of a timeline, which begins at fromMs and has steps of stepMs. Each count of 10
-    /// seconds goes to the step in which these seconds begin.
+    /// Adds the counts to a timeline, which begins at fromMs and has a column for each columnMs. Each step of 10
+    /// seconds goes to the column in which it begins. A step that begins before fromMs is left out.
     /// </summary>
-    public void AddTo(long fromMs, long stepMs, Span<Outcomes> row)
+    public void AddTo(long fromMs, long columnMs, Span<Outcomes> timeline)
     {
         var first = Math.Max((fromMs + StepMs - 1) / StepMs, Math.Max(0, _newest - Steps + 1));
         for (var step = first; step <= _newest; step++)
         {
-            var index = ((step * StepMs) - fromMs) / stepMs;
-            if (index >= row.Length)
+            var column = ((step * StepMs) - fromMs) / columnMs;
+            if (column >= timeline.Length)
                 return;
-            row[(int)index].Add(_steps[step % Steps]);
+            timeline[(int)column].Add(_steps[step % Steps]);
         }
     }
 

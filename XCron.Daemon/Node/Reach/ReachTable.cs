@@ -5,14 +5,16 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Reach;
 
 /// <summary>
-/// The services that some nodes reach and others do not. A sample changes only what it is sure of, so a row
-/// outlasts an outage of its service. Not thread-safe.
+/// The services that some nodes reach and others <em>miss</em>, which means that they cannot reach them. In a sample, a
+/// node that misses a service is <em>at fault</em> only if another node reaches it. So an outage of the service for all
+/// nodes blames nobody, and its row stays. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// If this node has missed a service, it must reach the service for a while before the table believes it. That time is
 /// the row's <em>proof</em>. For example, the first proof takes 10 s. If the node misses the same service again a
 /// minute later, the next proof takes 20 s.
 /// </remarks>
+/// <param name="second">The length of a second. A simulation stretches it.</param>
 internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time)
 {
     /// <summary>
@@ -59,6 +61,9 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
             row.ReachedSince ??= time.GetTimestamp();
         else
             row.ReachedSince = null;
+
+        // The sample replaces what was known about each node that reaches the service or is at fault. But if this node
+        // has missed the service, it counts as reaching only after its proof.
         var isProven = row.ReachedSince is { } since && time.GetElapsedTime(since) >= second * row.Proof;
         var reaching = wasMissedHere && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;
         row.Known = new Sample(
@@ -74,7 +79,7 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
 
     /// <summary>
     /// Removes these services, and those that no node misses any more. Services that only other nodes miss matter only
-    /// for choosing takers, so they are removed too unless this node seeks takers.
+    /// for choosing takers, the nodes that get this node's shards. So they are removed too unless it seeks takers.
     /// </summary>
     public void Forget(IEnumerable<Service> services)
     {

@@ -42,8 +42,12 @@ internal static class FinishRules
             // only given back.
             AttemptOutcome.Skipped when run.IsReopened => GiveBack(record, run),
             AttemptOutcome.Skipped => Skip(record, run, attempt, session),
+
+            // Sending is no result yet. It notes that the request is about to go out, so it may reach the service.
             AttemptOutcome.Sending => record.WithRun(run.Announce()),
             AttemptOutcome.Returned => GiveBack(record, run),
+
+            // A 202 counts only for a long job whose attempt is not yet known to have failed.
             AttemptOutcome.Accepted when run.Job is { IsRevoked: false } => JobRules.Accept(record, run, attempt.EndMs),
             AttemptOutcome.Accepted => null,
             _ => RecordSuccessOrFailure(record, run, attempt, session, version),
@@ -58,6 +62,8 @@ internal static class FinishRules
     {
         var result = ResultOf(record, run, attempt, session, version);
         var asksForRetry = attempt is { Outcome: AttemptOutcome.Failed, Pause: false, RetryAtMs: not 0 };
+
+        // A run gets no retry if a later due time has come during its attempt.
         var isRetried = asksForRetry && !RunEnding.HasNextCome(record, run, version);
 
         // With must_report, a bare 2xx proves nothing. It may come from a login page, or a report may be on its way.
@@ -69,6 +75,7 @@ internal static class FinishRules
         if (!isRetried)
             return End(record, result, attempt, version);
 
+        // Without a clear response, a worker may have the long job, so its token must stay valid.
         var mayBeAccepted = attempt.HttpStatus == NoResponse || isUnreported;
         return record.WithRun(WorkRules.Fail(run, result).AwaitRetry(attempt.RetryAtMs, mayBeAccepted));
     }

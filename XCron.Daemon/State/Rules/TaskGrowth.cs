@@ -49,7 +49,10 @@ internal static class TaskGrowth
     /// <summary>The settled times of an evenly spaced schedule. More rows are counted when they come.</summary>
     private const int FirstSettled = 64;
 
+    /// <summary>Each debt that a ledger lists.</summary>
     private const int OneDebt = 8;
+
+    /// <summary>Each task that the field needs names.</summary>
     private const int OneNeed = 512;
 
     /// <summary>What must still be reserved for a stored task.</summary>
@@ -120,6 +123,7 @@ internal static class TaskGrowth
         var bytes = 0L;
         foreach (var run in before.Runs)
         {
+            // A run that already keeps an earlier body, or has its own, needs no copy of the task's body.
             if (run is { Body: null, IsUntouched: false, HasOwnBody: false })
                 bytes += body.Length;
         }
@@ -146,7 +150,8 @@ internal static class TaskGrowth
     }
 
     /// <summary>
-    /// The reserve for the history and the ledger of a periodic task. The earlier runs are all but the latest. Without
+    /// The reserve for the history and the ledger of a periodic task. The earlier runs are all that it has had but the
+    /// latest, and <paramref name="earlierBytes"/> is what their rows take now. Without
     /// <paramref name="watchInForce"/>, the definition says whether the task is watched.
     /// </summary>
     private static long OfPeriodic(

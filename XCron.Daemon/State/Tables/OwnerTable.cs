@@ -41,6 +41,7 @@ internal sealed class OwnerTable(StateObservers observers)
     /// </summary>
     public ApplyResult Apply(ChangeNode command, ChangeRecorder changes)
     {
+        // Gone lists the drained nodes that are no longer members. Every action forgets them.
         var drainedBefore = _current.Drained.Except(command.Gone.Select(static node => new NodeId(node)));
         var drainedAfter = command.Action switch
         {
@@ -55,8 +56,9 @@ internal sealed class OwnerTable(StateObservers observers)
         if (isDrainOrResume && drainedAfter.Count == drainedBefore.Count)
             return new ApplyResult(ResultCode.Ok);
 
-        // A call may repeat its command, and still has only one entry. A node that removes itself writes its entry in
-        // advance. If the removal is refused, it repeats the command with IsWithdrawn, which leaves no entry.
+        // A call may repeat its command, so Withdraw first removes any entry that the same call has written.
+        // A node that removes itself writes its entry in advance. If the removal is refused, it repeats the command
+        // with IsWithdrawn, which leaves no entry.
         changes.Withdraw();
         if (!command.IsWithdrawn)
             changes.Note(ChangeKind.Node, command.Host, command.Action, before: null, after: null);

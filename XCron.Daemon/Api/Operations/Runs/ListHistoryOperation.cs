@@ -77,22 +77,22 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         var status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status];
         if (status is not null && !Statuses.Contains(status))
             return query.Refuse(Status, status);
-        var from = Position.Last;
+        var until = Position.Last;
         if (query[Cursor] is { } cursor)
         {
             if (ReadCursor(cursor) is not { } position)
                 return query.Refuse(Cursor, cursor);
-            from = position;
+            until = position;
         }
 
         if (PageLimit.Read(query, out var limit) is { } badLimit)
             return badLimit;
         if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
             return badConsistency;
-        var rows = new HistoryQuery(selector)
+        var search = new HistoryQuery(selector)
         {
             // The rows come newest first, so the cursor is the upper limit of the search.
-            Until = from,
+            Until = until,
             EndedUntilMs = endedUntilMs,
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
@@ -106,7 +106,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             Family = selector.Family?.Split('?', '#')[0],
             Match = selector.Match?.Split('?', '#')[0],
         };
-        request = new Request(rows, limit, consistency);
+        request = new Request(search, limit, consistency);
         return null;
     }
 
@@ -199,6 +199,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         Work = row switch
         {
             { Status: HistoryStatus.Ok } => "done",
+
+            // No work is recorded, but without an attempt the service cannot have begun.
             { Status: not HistoryStatus.Dismissed, Attempts: 0, Work: (int)Work.None } => Work.NotStarted.Name(),
             _ => Enum.IsDefined((Work)row.Work) ? ((Work)row.Work).Name() : null,
         },

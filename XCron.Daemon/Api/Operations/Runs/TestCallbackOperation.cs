@@ -63,11 +63,12 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
 
     private async Task<ClusterTestResponse> SendAsync(Request request, CancellationToken aborted)
     {
+        // A node that has no cluster yet gets no results from all_nodes. It then sends the callback by itself.
         var all = request.IsForAll ? await sender.TestOnAllNodes(request.Definition!, aborted) : [];
         if (all.Length == 0)
             return new ClusterTestResponse((await sender.TestCallback(request.Definition!, aborted)).ToResponse());
 
-        // The response as a whole shows a failure if any node has one.
+        // The response as a whole shows a failure if any node has one, because false sorts before true.
         var worst = all.MinBy(static node => node.Test.IsOk);
         return new ClusterTestResponse(worst.Test.ToResponse())
         {
@@ -84,6 +85,7 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
     private static bool ReadName(ref StrictJson json, FieldTable table, int field, StrongBox<TaskDraft> task) =>
         TaskFields.Name.Read(ref json, ref task.Value);
 
+    /// <summary>TaskDraft is a struct. The box has it in the field Value, which the readers change by ref.</summary>
     internal sealed class Request() : StrongBox<TaskDraft>(new TaskDraft())
     {
         public bool IsForAll { get; set; }

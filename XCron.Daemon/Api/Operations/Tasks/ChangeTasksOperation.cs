@@ -18,7 +18,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 {
     private const int MaxTags = 16;
 
-    /// <summary>A full task_ids fits, however small max_request_bytes is.</summary>
+    /// <summary>A full task_ids fits at 80 bytes for each element, however small max_request_bytes is.</summary>
     private const int MaxTaskIdsBytes = ApiLimits.MaxTaskIds * 80;
 
     private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
@@ -105,13 +105,16 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             return WriteOutcome.NoMajority;
 
         caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
+
+        // A family such as order/*/cancel can select fewer tasks than the same pattern would, which gets a warning.
         var family = request.Only is null ? request.Filter.InFamily : null;
-        var missed = FamilyWarnings.WarningsOf(state.Tasks, family, (request.Filter with { InFamily = null }).Matches);
+        var otherFilters = request.Filter with { InFamily = null };
+        var familyWarnings = FamilyWarnings.WarningsOf(state.Tasks, family, otherFilters.Matches);
 
         // The change goes on if the client leaves, so that its timeout does not leave half of the tasks changed.
         var (response, error) = await ChangeAsync(request, caller);
-        if (response is not null && missed.Length > 0)
-            response = response with { Warnings = [.. missed, .. response.Warnings ?? []] };
+        if (response is not null && familyWarnings.Length > 0)
+            response = response with { Warnings = [.. familyWarnings, .. response.Warnings ?? []] };
         return new(response, error);
     }
 
@@ -152,7 +155,10 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         Doc = "Only tasks that have all of these tags.",
     };
 
-    /// <summary>An empty text is refused, because it would match every task.</summary>
+    /// <summary>
+    /// Reads one value of a filter. An empty text is refused, because it would match every task. Only tags can have
+    /// several values, so only they can reach MaxTags.
+    /// </summary>
     private static bool ReadFilter(ref StrictJson json, FieldTable table, int field, Body body)
     {
         if (!json.Scalar(out var text) || text.IsEmpty || body.Filters.All(table.Names[field]).Count == MaxTags)
@@ -161,7 +167,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         return true;
     }
 
-    /// <summary>One tag needs no array.</summary>
+    /// <summary>Reads an array of tags, or one tag without an array. Anything else is refused.</summary>
     private static bool ReadTags(ref StrictJson json, FieldTable table, int field, Body body)
     {
         if (json.Scalar(out _) || !json.Array(table, field))
@@ -209,6 +215,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
         public bool IsDryRun { get; set; }
 
+        /// <summary>The tasks of task_ids, or null if the request does not have that field.</summary>
         public Dictionary<TaskId, ListedTask>? Only { get; set; }
 
         public bool ListsIds { get; set; }

@@ -30,19 +30,20 @@ internal sealed class RepairTally(StateAccess state)
 
     public AuditNotes? Audit { get; set; }
 
+    /// <summary>Counts a retry or a dismissal, and its task as changed.</summary>
     public void Repair(RepairItem item, RepairVerdict verdict)
     {
-        var (task, isFirst) = Note(item.Task, isRefused: false);
+        var (task, isFirst) = MarkCounted(item.Task, isRefused: false);
         _runs += verdict.Runs;
         _warnings.Add(task.Name ?? task.TaskId, verdict.Warnings);
         if (!isFirst)
             return;
 
         Audit?.AddTask(item.Task, task.Name ?? "");
-        var last = item.Seen?.Ended ?? item.Seen?.Open?.LastAttempt;
+        var lastResult = item.Seen?.Ended ?? item.Seen?.Open?.LastAttempt;
         _changed++;
         if (_changed <= BulkRequest.MaxShown)
-            _changedTasks.Add(task with { Error = ResponseValue.OrNull(last?.Error ?? "") });
+            _changedTasks.Add(task with { Error = ResponseValue.OrNull(lastResult?.Error ?? "") });
     }
 
     /// <summary>Notes whether the dismissed run of a one-time task was past its deadline.</summary>
@@ -55,9 +56,10 @@ internal sealed class RepairTally(StateAccess state)
             _dismissedInTime++;
     }
 
+    /// <summary>Counts a task as refused. The response shows only its first refusal.</summary>
     public void Refuse(TaskId id, ApiError why)
     {
-        var (task, isFirst) = Note(id, isRefused: true);
+        var (task, isFirst) = MarkCounted(id, isRefused: true);
         if (!isFirst)
             return;
 
@@ -95,7 +97,8 @@ internal sealed class RepairTally(StateAccess state)
         };
     }
 
-    private (MatchedTask Task, bool IsFirst) Note(TaskId id, bool isRefused)
+    /// <summary>Returns the task for the response. IsFirst is false if it was counted this way before.</summary>
+    private (MatchedTask Task, bool IsFirst) MarkCounted(TaskId id, bool isRefused)
     {
         var task = state.Tasks.Find(id);
         var isFirst = task?.Definition.Type != TaskType.Periodic || _counted.Add((id, isRefused));

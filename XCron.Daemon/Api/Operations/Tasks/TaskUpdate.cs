@@ -83,7 +83,10 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         return change.MovesRuns || !update.Definition.Span.SequenceEqual(record.DefinitionBytes) ? update : null;
     }
 
-    /// <summary>If the old next due time still fits the new schedule, this also notes it in the definition.</summary>
+    /// <summary>
+    /// Compares the two schedules. If the old next due time still fits the new one, this also sets the draft's
+    /// KeptDueMs, so that an interval goes on counting from that time and not from now.
+    /// </summary>
     private ScheduleChange FindScheduleChange(ref TaskDraft task, in TaskDraft before, TaskRecord record, long nowMs)
     {
         var isSameInterval = IsSameInterval(in task, in before);
@@ -105,7 +108,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         if (change.Backlog is { } backlog)
             error = CheckKeptSchedule(ref task, record) ?? backlog.Refuse(in task, in before);
         if (change.KeepsDue)
-            error ??= CheckRuns(in task, record, hasSameTimes: true);
+            error ??= CheckRuns(in task, record, keepsQueued: true);
         else if (change.MovesRuns)
             error ??= FindDue(ref task, record, change.HasSameTimes, nowMs);
 
@@ -146,7 +149,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
                 PassedTimes.Settle(update, in task, record, tasks.Calendars, validator.Calendars);
         }
 
-        // 3. The plan of the calendar, and the one run of each day if the hour changes.
+        // 3. The plan of the calendar. And if a daily task with in_order moves to another hour, such as from 06:00 to
+        // 18:00, NewHour makes sure that no day gets two runs or none.
         if (change.MovesRuns && task.Plan is not null)
             TaskCalendar.SetPlan(update, in task, record, change.HasSameTimes, validator.Calendars, nowMs);
         if (change is { MovesRuns: true, Backlog: null }
@@ -173,9 +177,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     }
 
     /// <summary>
-    /// Completes a definition over which the request was read. The task's old URL counts as given, and so does its old
-    /// zone, unless the new format has its own. Has says that the request gives a field, and IsSet that the field has a
-    /// value, which may be the old one.
+    /// Completes the draft, which is the old definition with the fields of the request written over it. Has says that
+    /// the request gives a field, and IsSet that the field has a value, which may be the old one.
     /// </summary>
     private static ApiError? Merge(ref TaskDraft task, in TaskDraft before)
     {
@@ -185,12 +188,17 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
             return ApiError.BadRequest(TaskRefusals.OtherType((int)task.Type, (int)before.Type));
         }
 
+        // The old zone counts as given, unless the new format has its own. A zone that is not given is dropped.
         if (before.IsSet(TaskFields.Timezone) && !BringsZone(in task, in before))
             task.MarkGiven(TaskFields.Timezone);
         if (!task.Has(TaskFields.Timezone))
             task.Reset(TaskFields.Timezone);
+
+        // An update that removes done_within also removes the old only_latest, which needs it.
         if (!task.IsSet(TaskFields.DoneWithin) && !task.Has(TaskFields.OnlyLatest))
             task.Reset(TaskFields.OnlyLatest);
+
+        // A URL is required, and the old one will do.
         task.MarkGiven(TaskFields.Url);
         return task.IsOneShot ? TaskValidator.CheckOneShot(ref task) : null;
     }
@@ -283,10 +291,11 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         }
     }
 
-    private static ApiError? CheckRuns(in TaskDraft task, TaskRecord record, bool hasSameTimes)
+    /// <summary>Refuses a max_runs that the task has already reached.</summary>
+    private static ApiError? CheckRuns(in TaskDraft task, TaskRecord record, bool keepsQueued)
     {
         // A queued due time that the update keeps will get a run, so it counts already.
-        var runs = record.CountedRuns + (record.QueuedDueMs != 0 && hasSameTimes ? 1 : 0);
+        var runs = record.CountedRuns + (record.QueuedDueMs != 0 && keepsQueued ? 1 : 0);
         var maxRuns = task.Number(TaskFields.MaxRuns);
         return maxRuns == 0 || maxRuns > runs ? null : ApiError.BadRequest(TaskRefusals.MaxRunsReached(maxRuns, runs));
     }
