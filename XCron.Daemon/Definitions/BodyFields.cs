@@ -45,7 +45,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
     {
         const uint HeadersTag = (TaskDefinition.HeadersFieldNumber << 3) | WireTag.Bytes;
 
-        // A shortcut: without this byte, the task has no headers. Otherwise, search them for Content-Type.
+        // A shortcut: the tag is a single byte, so a definition without that byte has no headers.
         if (!definition.Bytes.Contains((byte)HeadersTag))
             return null;
 
@@ -58,7 +58,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
                 continue;
             }
 
-            // A header is its name, and then its value unless that is empty.
+            // A header has two fields, each after its tag: the name, and then the value unless that is empty.
             var header = new WireReader(reader.ReadBytes());
             header.ReadTag();
             if (Ascii.EqualsIgnoreCase(header.ReadBytes(), "Content-Type"u8) && !header.AtEnd)
@@ -107,7 +107,10 @@ internal sealed class BodyField(string name, int number) : TaskField(
             || Encoding.ASCII.GetString(contentType).ToUpperInvariant().Split("CHARSET=") is not [_, var rest])
             return null;
         var charset = rest.Split(';')[0].Trim(' ', '"');
-        var differs = charset.StartsWith("UTF", StringComparison.Ordinal) ? charset[^1] != '8' : !Ascii.IsValid(body);
+
+        // UTF-8 and UTF8 end in 8. The other forms of UTF, such as UTF-16, encode even ASCII differently.
+        var isUtf = charset.StartsWith("UTF", StringComparison.Ordinal);
+        var differs = isUtf ? charset[^1] != '8' : !Ascii.IsValid(body);
         return differs ? ChangeWarnings.OtherCharset(charset) : null;
     }
 

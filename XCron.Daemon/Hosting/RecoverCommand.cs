@@ -49,7 +49,10 @@ internal static class RecoverCommand
         }
     }
 
-    /// <summary>The first process of a container ignores signals for which it has no handler.</summary>
+    /// <summary>
+    /// Implements --wait, which keeps a container running without its node, so that an operator can run recover in it.
+    /// It handles the signals itself, because the first process of a container ignores those that have no handler.
+    /// </summary>
     private static int WaitForStop(TextWriter output)
     {
         using var stopped = new ManualResetEventSlim();

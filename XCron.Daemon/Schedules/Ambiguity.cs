@@ -36,14 +36,16 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
 
     private Wording AdviceFor(Reading reading, int index)
     {
-        var words = new Wording(
+        var meaning = new Wording(
             "{0}", "{1}",
             reading.Fields.Describe(Language.English).TrimEnd('.'), reading.Fields.Describe(Language.Chinese));
 
-        // The first reading is xcron's own, if xcron has one. It is not presented so if no task can have the words.
-        return index == 0 && Verdict != Verdict.Refused && reading.Dialect != Dialect.Aws
-            ? ScheduleRefusals.OwnReading(words, reading.Format)
-            : ScheduleRefusals.OtherReading(words, reading.Dialect.Name, reading.Format);
+        // "xcron reads it as" is said only of the first reading, and only if a task can have the expression. The first
+        // reading is that of AWS if xcron's own never matches.
+        var isOwnReading = index == 0 && Verdict != Verdict.Refused && reading.Dialect != Dialect.Aws;
+        return isOwnReading
+            ? ScheduleRefusals.OwnReading(meaning, reading.Format)
+            : ScheduleRefusals.OtherReading(meaning, reading.Dialect.Name, reading.Format);
     }
 
     private static Ambiguity? Judge(BareExpression expression)
@@ -110,11 +112,14 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
     /// <summary>Returns xcron's reading, written so that it has no other one, if that is possible.</summary>
     private static Reading OwnReading(string[] written, CrontabLine own)
     {
+        // Outside the two day fields, a "?" becomes "*", so that the words no longer look like those of AWS.
         string[] words =
         [
             .. written.Select(static (word, index) =>
                 word == "?" && index is not (CrontabLine.DayOfMonth or CrontabLine.DayOfWeek) ? "*" : word),
         ];
+
+        // If the words are still ambiguous and Spring reads them as xcron does, "spring(…)" around them is enough.
         if (!IsClear(words) && CrontabLine.Read(words, Dialect.Spring, out _)?.Fields.HasTimesOf(own.Fields) == true)
             return new Reading(Dialect.Spring, Dialect.Spring.Wrap(words), own.Fields);
 
@@ -157,5 +162,5 @@ internal enum Verdict
 }
 
 /// <summary>One meaning of an ambiguous expression.</summary>
-/// <param name="Format">What the user should write to get this meaning.</param>
+/// <param name="Format">The expression that the user should write to get this meaning.</param>
 internal sealed record Reading(Dialect Dialect, string Format, CrontabFields Fields);

@@ -20,6 +20,20 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     /// <summary>Names the time in advice. Without this option, a second command could choose the next time.</summary>
     private string Option => $"{(isUntil ? "--until" : "--at")} {cli.Times.Format(time, "yyyy-MM-ddTHH:mm:sszzz")}";
 
+    /// <summary>
+    /// The until for listRuns, which excludes that time. A time in whole seconds covers that second, so 01:00:00 also
+    /// finds a run at 01:00:00.250.
+    /// </summary>
+    private long ListUntilMs
+    {
+        get
+        {
+            var coversWholeSecond = time.UnixMs % 1000 == 0 && !ReachesIntoFuture;
+            return time.UnixMs + (coversWholeSecond ? 1000 : 1);
+        }
+    }
+
+    /// <param name="skips">Whether --skip was given. With in_order, a run without any attempt needs it.</param>
     /// <returns>The exit code.</returns>
     public async Task<int> PreviewAsync(bool skips)
     {
@@ -29,7 +43,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         return cli.ReportDryRun($"Would dismiss {What}.", BodyOf(skips));
     }
 
-    /// <returns>The exit code.</returns>
+    /// <inheritdoc cref="PreviewAsync"/>
     public async Task<int> DismissAsync(bool skips)
     {
         var task = steps[0];
@@ -39,10 +53,8 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         var reply = await SendAsync(skips, losses);
         var response = reply.Data;
 
-        // A step has changed if the node has dismissed a time of it. Without a list of steps, the response has only the
-        // total. A watched step also changes if the dismissal covers future times, which are not counted.
-        var changed = steps.FindAll(step => (step.Watched && ReachesIntoFuture)
-            || (response.Steps?.Any(one => one.TaskId == step.TaskId && one.Dismissed > 0) ?? response.Dismissed > 0));
+        // A watched step also changes if the dismissal covers future times, which the response does not count.
+        var changed = steps.FindAll(step => (step.Watched && ReachesIntoFuture) || HasDismissedTimeOf(step, response));
 
         // If nothing has changed, the warnings tell why. A time that was dismissed before gives none, and counts as a
         // success. A wrong time gives one.
@@ -67,6 +79,10 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
 
         return isDone ? ExitCode.Ok : ExitCode.Failed;
     }
+
+    /// <summary>A response without a list of steps has only the total, which then stands for each step.</summary>
+    private static bool HasDismissedTimeOf(TaskResponse step, DismissResponse response) =>
+        response.Steps?.Any(one => one.TaskId == step.TaskId && one.Dismissed > 0) ?? response.Dismissed > 0;
 
     /// <summary>Shows the warnings of a dry run. A node before 0.8 refuses dry_run; that error is ignored.</summary>
     private async Task ShowWarningsAsync(bool skips)
@@ -154,14 +170,12 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
             return [];
         }
 
-        // The until of listRuns is excluded. A time in whole seconds covers that second, so 01:00:00 also finds a run
-        // at 01:00:00.250.
         IAsyncEnumerable<Moment> Read(string status) => cli.Api.ListRuns(
             [
                 ("task_id", task.TaskId),
                 ("status", status),
                 ("since", isUntil ? null : UnixTime.Format(time.UnixMs)),
-                ("until", UnixTime.Format(time.UnixMs + (time.UnixMs % 1000 == 0 && !ReachesIntoFuture ? 1000 : 1))),
+                ("until", UnixTime.Format(ListUntilMs)),
             ],
             MaxCounted).ReadAsync().Select(static row => row.Data)
             .Where(row => !row.Dismissed && (task.IsInOrder || row.Repair != RepairWords.Wait))

@@ -65,12 +65,18 @@ internal sealed class ProblemWatch(IDetector detector, ITaskReader tasks, IRepli
 /// <summary>Detects problems of some kinds. It writes nothing.</summary>
 internal interface IDetector
 {
-    /// <summary>An incident without a reading stays. Each reading is reported before the next is read.</summary>
+    /// <summary>
+    /// Returns what the detector sees now. An open incident for which it returns no reading stays open. The caller
+    /// awaits the proposal for one reading before it takes the next, so the state can change within an iterator.
+    /// </summary>
     /// <param name="open">The open incidents of all kinds, except those of tasks.</param>
     IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open);
 }
 
-/// <summary>What a detector sees of one possible problem. If it neither begins nor ends, its incident stays.</summary>
+/// <summary>
+/// What a detector sees of one possible problem. <c>Begins</c> opens an incident if there is none, and <c>Ends</c> ends
+/// the open one. Both can be false, as when another problem causes this one. An open incident then stays open.
+/// </summary>
 internal sealed record Reading(IncidentKind Kind, ulong Subject, bool Begins, bool Ends)
 {
     /// <summary>The host of a node, or the name of a calendar.</summary>

@@ -41,13 +41,11 @@ internal sealed class TaskAlert
         _zone = reports.ZoneOf(task);
         Blocker = Backlog.Of(task, tasks, nowMs) is { } backlog ? reports.Of(backlog, task) : null;
 
-        // An open failure is about the run in the incident. If that is settled by now, it is about the next run that
-        // needs a repair.
-        var failed = IsOver || IsOutstanding ? null
-            : _account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time
-            : _account.NextRepair;
-        Own = (IsOutstanding ? reports.OfOutstanding(_account) : failed is null ? null : reports.Of(task, failed))
-            ?? AsStored();
+        var failed = IsOver || IsOutstanding ? null : FindFailed(_account, incident);
+        if (IsOutstanding)
+            Own = reports.OfOutstanding(_account) ?? AsStored();
+        else
+            Own = failed is null ? AsStored() : reports.Of(task, failed);
     }
 
     /// <summary>The task's failed run, or its oldest outstanding one.</summary>
@@ -57,7 +55,15 @@ internal sealed class TaskAlert
     public TaskTime? Blocker { get; }
 
     /// <summary>The run to act on, or null. A task in order can need a person after its incident has ended.</summary>
-    public TaskTime? Run => !IsOver ? Blocker ?? Own : Blocker is { NeedsPerson: true } ? Blocker : null;
+    public TaskTime? Run
+    {
+        get
+        {
+            if (!IsOver)
+                return Blocker ?? Own;
+            return Blocker is { NeedsPerson: true } ? Blocker : null;
+        }
+    }
 
     /// <summary>What to type first, or empty.</summary>
     public string Command => Run?.Next?.Command ?? "";
@@ -95,11 +101,22 @@ internal sealed class TaskAlert
             };
         }
 
-        var others = Blocker is not null ? null
-            : IsOutstanding ? AlertMessages.OutstandingInAll(_incident.Outstanding)
-            : _incident.Count > 1 ? AlertMessages.FailedSince(_incident.Count, InWords.Time(_incident.BeganMs, _zone))
+        var total = Blocker is null ? DescribeTotal() : null;
+        return run! with { Body = Wording.Sentences(run.Body, total) };
+    }
+
+    /// <summary>The time of the incident's run. If that is settled by now, the next time that needs a repair.</summary>
+    private static TimeAccount? FindFailed(TaskAccount account, Incident incident) =>
+        account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time : account.NextRepair;
+
+    /// <summary>Says how many runs are outstanding, or how many have failed. Null for a single failure.</summary>
+    private Wording? DescribeTotal()
+    {
+        if (IsOutstanding)
+            return AlertMessages.OutstandingInAll(_incident.Outstanding);
+        return _incident.Count > 1
+            ? AlertMessages.FailedSince(_incident.Count, InWords.Time(_incident.BeganMs, _zone))
             : null;
-        return run! with { Body = Wording.Sentences(run.Body, others) };
     }
 
     private Message OfEnd(bool isNew)
@@ -120,8 +137,11 @@ internal sealed class TaskAlert
         }
 
         // The task has failed and recovered between two messages, so this one tells both.
-        if (isNew && RunMessages.Of(Own, label: Label) is var failure)
+        if (isNew)
+        {
+            var failure = RunMessages.Of(Own, label: Label);
             return failure with { Body = Wording.Sentences(failure.Body, AlertMessages.SucceedsAgain, rest) };
+        }
 
         var failed = AlertMessages.FailedSince(_incident.Count, InWords.TimeInZone(_incident.BeganMs, _zone));
         return new(AlertMessages.Of(TaskNews.Recovered, [Label]), Wording.Sentences(failed, rest));

@@ -134,9 +134,14 @@ internal sealed class HistoryShelf(
             _condition = _condition with { DamagedAt = time.GetTimestamp() };
         }
 
+        // Load the files that are not known yet. If several fail, the last error is kept.
         string? error = null;
         foreach (var found in listed.ExceptBy(_coverage.Files.Select(static file => file.Name), static one => one.Name))
-            error = (found.IsAside ? null : Try(found.Name, () => Load(found.Name))) ?? error;
+        {
+            if (!found.IsAside)
+                error = Try(found.Name, () => Load(found.Name)) ?? error;
+        }
+
         _isLoaded = true;
         _condition = _condition with { HasUnread = error is not null };
 
@@ -172,11 +177,14 @@ internal sealed class HistoryShelf(
         // Add the piece to a file that it touches. Otherwise it begins a new one.
         var earlier = _coverage.Files.FirstOrDefault(file => file.Span.Until == span.After);
         var later = _coverage.Files.FirstOrDefault(file => file.Span.After == span.Until);
-        if (Array.Find([earlier, later], file => file is not null && HasRoom(file, span)) is { } chosen)
+        if (Array.Find([earlier, later], file => file is not null && CanTake(file, span)) is { } chosen)
         {
-            // If somebody has locked the file or keeps reading it, the history goes on in a new one.
-            if (Try(chosen.Name, () => Replace(_lastWritten = chosen.Name, store.Add(chosen, piece))) is null)
+            _lastWritten = chosen.Name;
+            var error = Try(chosen.Name, () => Replace(chosen.Name, store.Add(chosen, piece)));
+            if (error is null)
                 return;
+
+            // If somebody has locked the file or keeps reading it, the history goes on in a new one.
             _open.Remove(chosen.Name);
         }
 
@@ -185,12 +193,13 @@ internal sealed class HistoryShelf(
         var sinceMs = _coverage.Files.Where(file => file.Span.Until <= span.After)
             .Select(static file => file.Span.UntilMs).Append(span.SinceMs).Max();
         var created = store.Create(cluster, piece with { Span = span with { SinceMs = sinceMs } });
-        Replace(_lastWritten = created.Name, created);
+        _lastWritten = created.Name;
+        Replace(created.Name, created);
         _open.Add(created.Name);
         Tidy();
     }
 
-    private bool HasRoom(HistoryFile file, HistorySpan added) =>
+    private bool CanTake(HistoryFile file, HistorySpan added) =>
         _open.Contains(file.Name) && file.Rows < options.MaxFileRows && file.Bytes < _allowedBytes / MinFiles
         && added.UntilMs / PeriodMs == file.Span.UntilMs / PeriodMs;
 
@@ -205,10 +214,10 @@ internal sealed class HistoryShelf(
         var (totalBytes, freeBytes) = store.MeasureDisk();
 
         // The history may take its own bytes and the free ones, less the share that must stay free. Even on a full
-        // disk, it keeps a little.
-        var keptBytes = Math.Min(MaxKeptOnFullDiskBytes, Math.Min(totalBytes / 100, (bytes + freeBytes) / MinFiles));
+        // disk, it keeps a minimum: 16 MiB, but at most 1% of the disk and an eighth of its own and the free bytes.
+        var minBytes = Math.Min(MaxKeptOnFullDiskBytes, Math.Min(totalBytes / 100, (bytes + freeBytes) / MinFiles));
         _allowedBytes = Math.Min(
-            options.MaxBytes, Math.Max(keptBytes, bytes + freeBytes - (long)(FreeDiskShare * totalBytes)));
+            options.MaxBytes, Math.Max(minBytes, bytes + freeBytes - (long)(FreeDiskShare * totalBytes)));
 
         // The newest file stays, and needs room to grow.
         var limitBytes = _allowedBytes - (_allowedBytes / MinFiles);
@@ -234,9 +243,12 @@ internal sealed class HistoryShelf(
         // A full history goes up and down by a file or two.
         var isFull = bytes >= limitBytes - (2 * _allowedBytes / MinFiles);
         _hasMadeRoom &= isFull;
+
+        // Older rows fit only if there is also room for the indexes that a full file gets when it is sealed.
+        var indexBytes = _allowedBytes / MinFiles / IndexShare;
         _condition = _condition with
         {
-            HasRoom = !_hasMadeRoom && bytes < limitBytes - (_allowedBytes / MinFiles / IndexShare),
+            HasRoom = !_hasMadeRoom && bytes < limitBytes - indexBytes,
             IsFull = isFull,
             IsDiskShort = isFull && _allowedBytes < options.MaxBytes,
         };
@@ -276,7 +288,10 @@ internal sealed class HistoryShelf(
         return [.. store.List().Where(one => !_leaving.ContainsKey(one.Name))];
     }
 
-    /// <summary>On Windows, a file cannot be deleted or renamed while a viewer or a copy tool reads it.</summary>
+    /// <summary>
+    /// Deletes a file or sets it aside, by <paramref name="remove"/>. If that fails, each <see cref="List"/> tries
+    /// again. On Windows, it fails while a viewer or a copy tool reads the file.
+    /// </summary>
     private void Leave(string name, Action<string> remove)
     {
         try

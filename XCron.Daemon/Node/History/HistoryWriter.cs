@@ -51,9 +51,17 @@ internal sealed class HistoryWriter(
     /// How far back the oldest row can be, up to keep. It is keep if the files begin where the log begins. Null until
     /// the files are read.
     /// </summary>
-    public TimeSpan? Reach => Coverage.Spans is not [.., var oldest] ? null
-        : oldest.After == default ? options.Keep
-        : TimeSpan.FromMilliseconds(Math.Clamp(NowMs - oldest.SinceMs, 0, options.Keep.TotalMilliseconds));
+    public TimeSpan? Reach
+    {
+        get
+        {
+            if (Coverage.Spans is not [.., var oldest])
+                return null;
+            if (oldest.After == default)
+                return options.Keep;
+            return TimeSpan.FromMilliseconds(Math.Clamp(NowMs - oldest.SinceMs, 0, options.Keep.TotalMilliseconds));
+        }
+    }
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -116,14 +124,11 @@ internal sealed class HistoryWriter(
         if (isCopying)
             return new() { Kind = FindingKinds.HistoryCopying };
 
-        // After recent damage, every gap is reported. Otherwise only recent ones are, and not the gap before the oldest
-        // row, whose After is the default. What is missing there has usually expired, or is from before 0.7. It counts
-        // only if the recorder has dropped those rows.
+        // After recent damage, every gap is reported. Otherwise only recent gaps are, and only if they have lost rows.
         var isDamaged = condition.DamagedAt is { } at && time.GetElapsedTime(at) < GapNotice;
         var sinceMs = (time.GetUtcNow() - GapNotice).ToUnixTimeMilliseconds();
         return Coverage.Gaps
-            .Where(one => isDamaged
-                || (one.UntilMs > sinceMs && (one.Gap.After != default || one.Gap.Until == Recorder.DroppedUntil)))
+            .Where(one => isDamaged || (one.UntilMs > sinceMs && IsLoss(one.Gap)))
             .Select(static one => new Finding { Kind = FindingKinds.HistoryGap, Until = new Moment(one.UntilMs) })
             .FirstOrDefault() ?? FindShortness(condition);
     }
@@ -133,7 +138,7 @@ internal sealed class HistoryWriter(
     {
         if (_shelf is null || !await _gate.WaitAsync(interval))
             return;
-        await WaitAsync(store.RunAsync(Close), interval, CancellationToken.None);
+        await WaitQuietlyAsync(store.RunAsync(Close), interval, CancellationToken.None);
 
         void Close()
         {
@@ -141,6 +146,12 @@ internal sealed class HistoryWriter(
             Guard(store.Dispose);
         }
     }
+
+    /// <summary>
+    /// The gap before the oldest row, whose After is the default, has usually expired or is from before 0.7. So it is a
+    /// loss only if the recorder has dropped those rows. Every other gap is one.
+    /// </summary>
+    private bool IsLoss(Gap gap) => gap.After != default || gap.Until == Recorder.DroppedUntil;
 
     private Finding? FindShortness(ShelfCondition condition)
     {
@@ -187,13 +198,15 @@ internal sealed class HistoryWriter(
     {
         if (clusterId() is not { } cluster)
             return false;
+
+        // A cancellation of the wait for the gate must not throw. Like a timeout, it returns false.
         var entering = _gate.WaitAsync(limit, cancellationToken);
-        await WaitAsync(entering, Timeout.InfiniteTimeSpan, CancellationToken.None);
+        await WaitQuietlyAsync(entering, Timeout.InfiniteTimeSpan, CancellationToken.None);
         if (!entering.IsCompletedSuccessfully || !await entering)
             return false;
 
         var isDone = false;
-        await WaitAsync(store.RunAsync(Work), limit, cancellationToken);
+        await WaitQuietlyAsync(store.RunAsync(Work), limit, cancellationToken);
         return Volatile.Read(ref isDone);
 
         void Work()
@@ -203,7 +216,8 @@ internal sealed class HistoryWriter(
         }
     }
 
-    private async Task WaitAsync(Task task, TimeSpan limit, CancellationToken cancellationToken) =>
+    /// <summary>Throws nothing: not for a failure of the task, a timeout or a cancellation.</summary>
+    private async Task WaitQuietlyAsync(Task task, TimeSpan limit, CancellationToken cancellationToken) =>
         await task.WaitAsync(limit, time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 

@@ -18,8 +18,8 @@ internal sealed record RepairVerdict(RepairOutcome Outcome)
     public IReadOnlyList<Wording> Warnings { get; init; } = [];
 
     /// <summary>
-    /// Why the time is refused. Null if it is not refused, or if the log would refuse it. In that case, the API makes
-    /// the error from <see cref="Code"/>.
+    /// Why the time is refused, or null. A refusal that the log would give too has only a <see cref="Code"/>, from
+    /// which the API makes the error.
     /// </summary>
     public ApiError? Error { get; init; }
 
@@ -92,7 +92,10 @@ internal sealed record RepairAsk(RepairAsker Asker)
     /// <summary>Whether a person has named the task, although not its runs.</summary>
     public bool NamesTask { get; init; }
 
-    /// <summary>Whether a success or a dismissal stops the call, also one that comes first in the log.</summary>
+    /// <summary>
+    /// Whether to refuse a time that is settled or forgotten. The log checks again whether it is settled, because
+    /// Monday may succeed between this check and the command.
+    /// </summary>
     public bool UnlessSettled { get; init; }
 
     /// <summary>Whether a person has chosen runs by their error, and so knows that their work may be done.</summary>

@@ -76,14 +76,16 @@ internal static class ClockRules
         if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
             return null;
 
-        // A dismissal stays in the future only if the person meant it for the future. It then reaches beyond
-        // FreeUntilMs, which covers only times that had passed by the wrong clock.
+        // A dismissal stays in the future only if it was there by the wrong clock too: that clock shows Friday, and a
+        // person has dismissed until Sunday. It then reaches beyond FreeUntilMs, which covers only passed times.
         var isDismissedAhead = ledger.DismissedUntilMs > ledger.FreeUntilMs;
         var corrected = ledger with
         {
             DismissedUntilMs = isDismissedAhead ? ledger.DismissedUntilMs : Math.Min(ledger.DismissedUntilMs, passedMs),
             FreeUntilMs = Math.Min(ledger.FreeUntilMs, passedMs),
             Debts = debts,
+
+            // The times whose debts were removed must be named again.
             NextOwedMs = 0,
             ChangedMs = nowMs,
         };

@@ -99,7 +99,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     private static string NameOf(TaskRecord task) => DebtWarnings.NameOf(task);
 
-    private static string Names(IEnumerable<TaskRecord> tasks) =>
+    private static string NameTasks(IEnumerable<TaskRecord> tasks) =>
         string.Join(", ", tasks.Take(MaxNamed).Select(NameOf));
 
     private BusinessDays DaysOf(TaskRecord step) =>
@@ -244,7 +244,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         }
 
         if (unowed.Count > 0)
-            _warnings.Add(RunWarnings.NeverOwed(Name(unowed)));
+            _warnings.Add(RunWarnings.NeverOwed(NameTimes(unowed)));
     }
 
     /// <summary>
@@ -265,11 +265,11 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
                 ApiReason.RunInProgress);
         }
 
-        var earlier = state.Tasks.Order.EarlierThan(task, firstMs)?.Task
+        var waitedFor = state.Tasks.Order.EarlierThan(task, firstMs)?.Task
             ?? _earlier.Find(step => new RecordAccount(step).FirstUnsettledMs <= times[^1]);
-        return (earlier ?? open) is not { } cause ? null : new ApiError(
+        return (waitedFor ?? open) is not { } cause ? null : new ApiError(
             ApiCode.Conflict,
-            ActionRefusals.ChainWaits(NameOf(cause), earlier is null),
+            ActionRefusals.ChainWaits(NameOf(cause), isInRange: waitedFor is null),
             ApiReason.EarlierTimeOpen);
     }
 
@@ -284,7 +284,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         var earlierTasks = _earlier.ConvertAll(DaysOf);
         var tooEarly = times.FindAll(timeMs => earlierTasks.Exists(step => TimeOf(step, timeMs).IsUnsettled));
         if (times.RemoveAll(tooEarly.Contains) > 0)
-            _warnings.Add(RunWarnings.LeftOutEarly(Name(tooEarly)));
+            _warnings.Add(RunWarnings.LeftOutEarly(NameTimes(tooEarly)));
 
         // A step comes after its predecessor in the list, so it can see which times the predecessor has blocked. A step
         // that has done a time does not pass the block on.
@@ -312,7 +312,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
         foreach (var same in verdicts.Where(static one => one.Verdict != Verdict.Send)
             .GroupBy(static one => one.Verdict, static one => one.TimeMs).OrderBy(static same => same.Key))
-            _warnings.Add(WarningOf(same.Key, Name([.. same.Distinct().Order()])));
+            _warnings.Add(WarningOf(same.Key, NameTimes([.. same.Distinct().Order()])));
         times.RemoveAll(timeMs => _steps.TrueForAll(step => step.LeftOut.Contains(timeMs)));
         return null;
     }
@@ -361,25 +361,25 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         ActionRefusals.StepMayBeDone(NameOf(step), DebtCauses.Format(timeMs, Zone)),
         ApiReason.RunInDoubt);
 
-    private Wording Name(List<long> times) => WaitingTimes.Name(times, task, state.Tasks);
+    private Wording NameTimes(List<long> times) => WaitingTimes.Name(times, task, state.Tasks);
 
     private void WarnOfChain(List<long> times)
     {
         var tasks = _steps.ConvertAll(static step => step.Task);
         var limited = tasks.FindAll(one => HasLimitThatBackfillIgnores(one, times[0]));
         if (limited.Count > 0)
-            _warnings.Add(RunWarnings.IgnoresLimits(Names(limited)));
+            _warnings.Add(RunWarnings.IgnoresLimits(NameTasks(limited)));
 
         var paused = tasks.FindAll(static one => one.Phase == TaskPhase.Paused);
         if (paused.Count > 0)
-            _warnings.Add(RunWarnings.SendsPaused(Names(paused)));
+            _warnings.Add(RunWarnings.SendsPaused(NameTasks(paused)));
 
         if (again && _steps.Exists(step => times.Exists(step.Days.IsForgotten)))
             _warnings.Add(RunWarnings.RangeForgotten);
 
         var withExtraRun = times.FindAll(timeMs => _steps.Exists(step => step.Days.HasExtraRun(timeMs)));
         if (withExtraRun.Count > 0)
-            _warnings.Add(RunWarnings.ExtraRun(Name(withExtraRun)));
+            _warnings.Add(RunWarnings.ExtraRun(NameTimes(withExtraRun)));
 
         if (!again && FindUnmatched(times) is [_, ..] nearby)
             _warnings.Add(RunWarnings.RunsNearby(string.Join(", ", nearby.Select(ms => DebtCauses.Format(ms, Zone)))));

@@ -111,17 +111,19 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     /// <summary>An attempt needs its endpoint no more.</summary>
     public void Close(Lane lane)
     {
-        bool hasRoom;
+        bool mustNotify;
         lock (_gate)
         {
             lane.Open--;
-            hasRoom = lane.Open == lane.WakeAt || EndsWait(lane.Retries);
+            mustNotify = lane.Open == lane.WakeAt || EndsWait(lane.Retries);
+
+            // An empty lane forgets the number that OpenOf has set. -1 means that nobody waits.
             if (lane.Open == 0)
                 lane.WakeAt = -1;
             Leave(lane);
         }
 
-        if (hasRoom)
+        if (mustNotify)
             Listener?.CapacityFreed();
     }
 
@@ -149,7 +151,11 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         {
             var retries = lane.Retries!;
             var nowMs = NowMs;
+
+            // The window also counts the tasks that are still being claimed, which are the turns of the lane.
             var fitting = Math.Clamp(window - lane.Open - lane.Turns, 0, wanted);
+
+            // Retries that have ended without a request, as after a refused claim, go back to the budget first.
             retries.Budget.RefundUnsent(retries.UnderWay);
             var taken = lane.Kind switch
             {
@@ -179,17 +185,17 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     public EndpointChange End(Lane lane, in BegunRequest request, in Reply reply, string queue)
     {
         var endpoint = lane.Endpoint;
-        bool wasDown, isDown, hasRoom;
+        bool wasDown, isDown, mustNotify;
         lock (_gate)
         {
             var nowMs = NowMs;
             wasDown = endpoint.IsDown;
             endpoint.End(lane, request, reply, nowMs);
             isDown = endpoint.IsDown;
-            hasRoom = reply.Kind == ReplyKind.Success && Earn(endpoint, queue, nowMs);
+            mustNotify = reply.Kind == ReplyKind.Success && Earn(endpoint, queue, nowMs);
         }
 
-        if (hasRoom)
+        if (mustNotify)
             Listener?.CapacityFreed();
         if (isDown == wasDown)
             return EndpointChange.None;
@@ -211,21 +217,21 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         if (!earns && !wasSlow)
             return;
 
-        bool hasRoom;
+        bool mustNotify;
         lock (_gate)
         {
             if (Find(definition) is not { } endpoint)
                 return;
             if (wasSlow)
                 endpoint.Brake.Apply(definition.TimeoutMs, NowMs);
-            hasRoom = earns && Earn(endpoint, task.Queue?.Name ?? "", NowMs);
+            mustNotify = earns && Earn(endpoint, task.Queue?.Name ?? "", NowMs);
         }
 
-        if (hasRoom)
+        if (mustNotify)
             Listener?.CapacityFreed();
     }
 
-    /// <returns>Whether the timing loop has waited for this.</returns>
+    /// <summary>Adds to the budget for retries. Returns whether the <see cref="Listener"/> has waited for it.</summary>
     private static bool Earn(CallbackEndpoint endpoint, string queue, double nowMs)
     {
         var retries = endpoint.RetriesOf(queue, nowMs);
