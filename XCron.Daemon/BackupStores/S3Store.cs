@@ -68,7 +68,10 @@ internal sealed class S3Store : IBackupStore
 
     public void Dispose() => _client.Dispose();
 
-    /// <summary>Leaves out what the store wrote besides its code, because that can quote the request.</summary>
+    /// <summary>
+    /// Turns a failure of the SDK into an IOException. Of an error response, it keeps only the HTTP status and the
+    /// error code, such as "403 AccessDenied", because the rest can quote the request.
+    /// </summary>
     private static async Task<TResponse> CallAsync<TResponse>(string action, Task<TResponse> call)
     {
         try
@@ -167,7 +170,8 @@ internal sealed class S3Store : IBackupStore
             if (_isComplete)
                 return;
 
-            // The cause of the failure matters more than this error, and the next backup tries again.
+            // An error of the abort is ignored, so that it does not hide why the upload has failed. The next backup
+            // removes what is left.
             using var late = new CancellationTokenSource(MaxAbortTime);
             await ((Task)store.AbortAsync(key, id, late.Token)).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);

@@ -33,7 +33,10 @@ internal sealed class WindowsService(Func<CancellationToken, Task<int>> run) : S
         await service._running;
     }
 
-    /// <summary>The start waits until it has all threads of the pool, so it cannot run on one of them.</summary>
+    /// <summary>
+    /// The program gets a thread of its own. At its start, it can create all threads of the thread pool in advance, by
+    /// keeping them all busy at once. On a thread of the pool, it would wait for the thread that it occupies itself.
+    /// </summary>
     protected override void OnStart(string[] args) => _running = Task.Factory.StartNew(
         RunToEndAsync, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
 

@@ -25,6 +25,7 @@ internal sealed class CrontabFields
     /// <summary>0 is Sunday. 7 does not occur.</summary>
     public required byte DaysOfWeek { get; init; }
 
+    /// <summary>The days that are written with L, W or #, such as "L" for the last day of the month.</summary>
     public DaySigns Signs { get; init; }
 
     /// <summary>Null for every year.</summary>
@@ -79,12 +80,16 @@ internal sealed class CrontabFields
 
     /// <summary>Returns whether both have the same dates, however they are written.</summary>
     public bool HasDatesOf(CrontabFields other) =>
-        Months == other.Months && (Years == other.Years || (Years ?? []).SetEquals(other.Years ?? []))
-        && ((DaysOfMonth, DaysOfWeek, Signs, DayMatchesBoth)
-            == (other.DaysOfMonth, other.DaysOfWeek, other.Signs, other.DayMatchesBoth) || HasDaysOf(other));
+        Months == other.Months && HasYearsOf(other) && (HasDayFieldsOf(other) || HasDaysOf(other));
 
     public string Describe(Language language) => new CrontabUnion([this]).Describe(language);
 
+    private bool HasYearsOf(CrontabFields other) => Years == other.Years || (Years ?? []).SetEquals(other.Years ?? []);
+
+    private bool HasDayFieldsOf(CrontabFields other) => (DaysOfMonth, DaysOfWeek, Signs, DayMatchesBoth)
+        == (other.DaysOfMonth, other.DaysOfWeek, other.Signs, other.DayMatchesBoth);
+
+    /// <summary>Compares the days in every shape of a month: each first weekday, with 28 to 31 days.</summary>
     private bool HasDaysOf(CrontabFields other) => Enum.GetValues<DayOfWeek>().All(first =>
         Enumerable.Range(28, 4).All(length => DaysOf(first, length) == other.DaysOf(first, length)));
 }
@@ -116,7 +121,8 @@ internal readonly record struct DaySigns
         var targets = (Nearest | FromEnd(NearestBeforeLast, length)) & ((2UL << length) - 2);
         for (; targets != 0; targets &= targets - 1)
         {
-            // The nearest day from Monday to Friday is never in another month.
+            // W moves a Saturday to Friday, and a Sunday to Monday. It never leaves the month, so Saturday the 1st
+            // becomes Monday the 3rd, and a Sunday that ends the month becomes the Friday before it.
             var day = BitOperations.TrailingZeroCount(targets);
             var weekday = (DayOfWeek)(((int)firstWeekday + day - 1) % 7);
             days |= 1UL << weekday switch
@@ -136,9 +142,15 @@ internal readonly record struct DaySigns
         const ulong Week = CrontabFields.AllDaysOfWeek;
 
         // "dL" is weekday d among the last seven days of the month, and "d#n" is d among the nth seven days.
-        var days = CrontabFields.OnWeekdays(Last, firstWeekday) & Week << (length - 6);
+        var lastSevenDays = Week << (length - 6);
+        var days = CrontabFields.OnWeekdays(Last, firstWeekday) & lastSevenDays;
         for (var week = 0; week < 5; week++)
-            days |= CrontabFields.OnWeekdays(Nth >> 7 * week & Week, firstWeekday) & Week << (7 * week + 1);
+        {
+            var weekdays = (Nth >> (7 * week)) & Week;
+            var sevenDays = Week << (7 * week + 1);
+            days |= CrontabFields.OnWeekdays(weekdays, firstWeekday) & sevenDays;
+        }
+
         return days;
     }
 

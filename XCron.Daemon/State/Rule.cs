@@ -101,7 +101,8 @@ internal readonly record struct Rule(ClusterVersion Since)
     public static Rule FormerUrls => new(ClusterVersion.V04);
 
     /// <summary>
-    /// A run stores that its time is dismissed, or that it pays no debt. Any failed run can be dismissed.
+    /// A run stores that its time is dismissed, or that its watched task has no debt for it. Any failed run can be
+    /// dismissed.
     /// </summary>
     public static Rule StoredDismissals => new(ClusterVersion.V05);
 
@@ -143,8 +144,8 @@ internal readonly record struct Rule(ClusterVersion Since)
     public static Rule Handovers => new(ClusterVersion.V05);
 
     /// <summary>
-    /// A full journal drops entries of the author who has the most, and its summaries have names. Before, it dropped
-    /// the oldest entries.
+    /// A full journal drops entries of the author who has the most. Before, it dropped the oldest entries. Also, an
+    /// entry that sums up many changes says which names they concern.
     /// </summary>
     public static Rule SharedJournal => new(ClusterVersion.V05);
 
@@ -252,8 +253,8 @@ internal readonly record struct Rule(ClusterVersion Since)
     public static Rule SeveralLosses => new(ClusterVersion.V07);
 
     /// <summary>
-    /// A run by hand of a one-time task gets a number far above 1, 2, 3. Before, it got the next number, which a
-    /// restored task could give to another run.
+    /// A run by hand of a one-time task gets a high number, taken from the current time. Before, it got the next of 1,
+    /// 2, 3, which a restored task could give to another run.
     /// </summary>
     public static Rule UniqueRunsByHand => new(ClusterVersion.V07);
 
@@ -297,7 +298,9 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule RestoresEndRuns => new(ClusterVersion.V08);
 
-    /// <summary>Every problem of status is an incident, and an address with a prefix has incidents of its own.
+    /// <summary>
+    /// Every problem of status is an incident. An address for alerts that is limited to the tasks with a prefix has
+    /// incidents of its own.
     /// </summary>
     public static Rule AllProblemsAlert => new(ClusterVersion.V08);
 

@@ -7,6 +7,10 @@ namespace XCron.Daemon.Cli.Calendars;
 /// holidays before that date. An end that is too early only brings the alert forward. With an end that is too late,
 /// tasks run on holidays without an alert. The console has the same rules, in calendar-draft.js.
 /// </summary>
+/// <remarks>
+/// A table is a file that has every day, or every working day, of a span (<c>Covered</c>). A table states its end
+/// (<c>Through</c>), and so does a published year of holiday-cn. Any other file has only its dates (<c>Listed</c>).
+/// </remarks>
 /// <param name="files">What is loaded.</param>
 /// <param name="keptDates">The dates that the calendar keeps.</param>
 /// <param name="keptEnd">Its end so far, or null.</param>
@@ -54,6 +58,9 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
     {
         var first = later.Min();
         var last = later.Max();
+
+        // Refuse if the files reach into a later year, begin more than a month after the end, and have only single days
+        // there.
         if (_stated is { } end && last.Year > end.Year && first > end.AddMonths(1) && Loaded.Contains(last)
             && later.DistinctBy(static date => date.Month).Count() < MinMonthsOfYear)
         {
@@ -98,7 +105,11 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
             // table that begins in January is expected to cover its whole year.
             var before = files.Select(static file => file.Through).Append(keptEnd).Where(end => end < first).Max()
                 ?? (first is { Month: 1, Year: > 1 } ? first.AddDays(-first.Day) : null);
-            if (before is not { } end || keptEnd >= first || !Loaded.Contains(first))
+            if (before is not { } end)
+                continue;
+
+            // No gap arises if the calendar already reaches the table, or if the start of the table is not loaded.
+            if (keptEnd >= first || !Loaded.Contains(first))
                 continue;
             var gap = new DaySpan(end.AddDays(1), first.AddDays(-1));
             if (!gap.IsWeekend && gap.Dates.Except(Loaded).Any())

@@ -33,7 +33,7 @@ internal sealed partial class TomlFile
         DocumentSyntax document;
         try
         {
-            // Keys that come twice are found below, where the message can do without their values.
+            // The parser's own message for a key that is given twice quotes the value. NoteTwice does not.
             document = SyntaxParser.Parse(text, validate: false);
         }
         catch (TomlException)
@@ -126,10 +126,14 @@ internal sealed partial class TomlFile
         {
             if (table[name] is not { } found)
                 table.Fields[name] = found = new FileValue.Table(line);
+
+            // A name can lead into an array that [[header]] has made, but not into one such as a = [{ b = 1 }].
             if (found is FileValue.Array { Items: [.., FileValue.Table last] } && _withHeader.Contains(last))
                 found = last;
             if (found is not FileValue.Table)
                 NoteTwice(names, line, found);
+
+            // After that error, the reading goes on in a table that is not part of the result.
             table = found as FileValue.Table ?? new(line);
         }
 
@@ -183,10 +187,7 @@ internal sealed partial class TomlFile
     private FileValue.Literal IntegerOf(string digits, int line)
     {
         var radix = digits switch { ['0', 'x', _, ..] => 16, ['0', 'o', _, ..] => 8, ['0', 'b', _, ..] => 2, _ => 10 };
-        // For the letters a to f in either case, (digit & 7) + 9 is 10 to 15.
-        var json = radix == 10 ? digits : digits[2..]
-            .Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + (digit <= '9' ? digit - '0' : (digit & 7) + 9))
-            .ToString(CultureInfo.InvariantCulture);
+        var json = radix == 10 ? digits : ToDecimal(digits[2..], radix);
         if (!JsonNumber().IsMatch(json) || !long.TryParse(json, CultureInfo.InvariantCulture, out _))
         {
             _errors.Add(new(line, $"{digits} is no integer of TOML; must be from {long.MinValue} to {long.MaxValue}. "
@@ -194,6 +195,20 @@ internal sealed partial class TomlFile
         }
 
         return new(line, json);
+    }
+
+    /// <summary>For example, "ff" with the radix 16 gives "255".</summary>
+    private static string ToDecimal(string digits, int radix)
+    {
+        var sum = BigInteger.Zero;
+        foreach (var digit in digits)
+        {
+            // For the letters a to f in either case, (digit & 7) + 9 is 10 to 15.
+            var value = digit <= '9' ? digit - '0' : (digit & 7) + 9;
+            sum = (sum * radix) + value;
+        }
+
+        return sum.ToString(CultureInfo.InvariantCulture);
     }
 
     private void NoteTwice(string[] names, int line, FileValue first) =>

@@ -65,6 +65,9 @@ internal readonly record struct ParsedTime
     public ApiError Refusal(string path, Wording shown, Wording expected, int code)
     {
         var value = FieldRefusals.WrongValue(path, shown);
+
+        // A caller that asks for BadRequest gets that code for an unknown zone too, with the name of the field. Any
+        // other caller, such as the check of a task's format, gets UnknownTimezone.
         if (ZoneError is { } error)
             return code == ApiCode.BadRequest ? ApiError.BadRequest(FieldRefusals.At(value, error.Text)) : error;
         return new ApiError(

@@ -58,7 +58,10 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether other nodes must authenticate on peer_port.</summary>
     public bool IsPeerPortGuarded => SharedSecrets.Count > 0 || Tls.Peer is not null;
 
-    /// <summary>Whether only the API keys or the sign-in protect peer_port, as far as they can.</summary>
+    /// <summary>
+    /// Whether peer_port has no shared secret and no TLS, so that <c>PeerPortLock</c> protects it in their place,
+    /// because the API has keys or a sign-in. That closes the port only while this node is the only member.
+    /// </summary>
     public bool IsPeerPortLocked => IsApiGuarded && !IsPeerPortGuarded;
 
     /// <summary>Whether only this machine can connect to the ports.</summary>
@@ -70,10 +73,13 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether other nodes may need to reach this one. False for a single node on the loopback.</summary>
     public bool MustBeReachable => IsMeantForMany || !ListensOnLoopback;
 
-    /// <summary>The empty variable that has switched off the API keys of the file, or an empty text.</summary>
+    /// <summary>
+    /// If an environment variable is set to nothing, and so switches off the API keys of the file, this is its name.
+    /// Otherwise "".
+    /// </summary>
     public string KeysEmptiedBy => SlipOf(Settings.ApiKeys) == Slip.Empty ? Settings.ApiKeys.Variable : "";
 
-    /// <summary>What looks wrong in the variable that has set this key.</summary>
+    /// <summary>The likely mistake in the environment variable of a setting, such as quotes around it.</summary>
     public Slip SlipOf(ConfigurationKey key) => _values.SlipOf(key);
 
     public T Get<T>(TypedKey<T> key)

@@ -38,6 +38,7 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
     /// Proposes the command, and again at once if a task has changed since it was read. Waiting for the next turn is
     /// not enough: a worker that reports each second could change its task at the same moment of every turn.
     /// </summary>
+    /// <returns>Whether the last command was applied, even if it found a task changed.</returns>
     private async Task<bool> TryWatchAsync(TaskId[] ids)
     {
         const int MaxTries = 3;
@@ -66,9 +67,14 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
         var due = _schedules.FindDueTimes(task, tasks.Calendars);
         watch.Owed = DebtPlanner.Name(task, due, nowMs);
 
-        // The first time that is not named yet, or LastDueMs if the schedule has no more. A node that lacks the time
-        // zone knows only the next due time. It says 0, so that the task is checked again later.
-        watch.NextOwedMs = due is null ? 0 : due.NextAfter(nowMs) is not 0 and var nextMs ? nextMs : UnixTime.LastDueMs;
+        // A node that lacks the time zone knows only the next due time. It leaves NextOwedMs at 0, so that the task is
+        // checked again later.
+        if (due is null)
+            return watch;
+
+        // The first time that is not named yet, or LastDueMs if the schedule has no more.
+        var nextMs = due.NextAfter(nowMs);
+        watch.NextOwedMs = nextMs == 0 ? UnixTime.LastDueMs : nextMs;
         return watch;
     }
 }

@@ -13,8 +13,8 @@ using XCron.Daemon.Platform;
 namespace XCron.Daemon.Node.Callbacks;
 
 /// <summary>
-/// Sends mail under the rules of callbacks: their networks, their proxy and their authority. No other file uses
-/// MailKit, so it is loaded only for the first mail. Never throws because of a server. Thread-safe.
+/// Sends mail under the rules of callbacks: their allowed networks, their proxy and their trusted root certificates. No
+/// other file uses MailKit, so it is loaded only for the first mail. Never throws because of a server. Thread-safe.
 /// </summary>
 internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogger logger)
 {
@@ -82,15 +82,20 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
         if (name.Contains('.') && name.All(static sign => char.IsAsciiLetterOrDigit(sign) || sign is '.' or '-'))
             return name;
         var own = ((connection as NetworkStream)?.Socket.LocalEndPoint as IPEndPoint)?.Address ?? IPAddress.Loopback;
+
+        // The copy from the bytes drops the scope of an IPv6 address, such as "%2".
         return $"{(own.IsIPv4MappedToIPv6 ? own.MapToIPv4() : new IPAddress(own.GetAddressBytes()))}";
     }
 
     /// <summary>A password never travels unencrypted.</summary>
-    private static SecureSocketOptions SecurityOf(Uri server, Mail mail) =>
-        server.Scheme == MailAccount.SecureScheme ? SecureSocketOptions.SslOnConnect
-        : mail.Account.User.Length > 0 ? SecureSocketOptions.StartTls
-        : mail.Account.UsesStartTls ? SecureSocketOptions.StartTlsWhenAvailable
-        : SecureSocketOptions.None;
+    private static SecureSocketOptions SecurityOf(Uri server, Mail mail)
+    {
+        if (server.Scheme == MailAccount.SecureScheme)
+            return SecureSocketOptions.SslOnConnect;
+        if (mail.Account.User.Length > 0)
+            return SecureSocketOptions.StartTls;
+        return mail.Account.UsesStartTls ? SecureSocketOptions.StartTlsWhenAvailable : SecureSocketOptions.None;
+    }
 
     private static string ErrorOf(Exception failure, Client client) => failure switch
     {
@@ -121,7 +126,7 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
         };
         message.To.AddRange(mail.Account.To.Select(MailboxOf));
 
-        // RFC 3834: no reply about a holiday.
+        // RFC 3834: with this header, a mailbox sends no automatic reply, such as "out of office".
         message.Headers.Add("Auto-Submitted", "auto-generated");
         return message;
     }

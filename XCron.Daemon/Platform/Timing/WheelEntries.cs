@@ -19,7 +19,10 @@ internal sealed class WheelEntries
 
     // Consecutive keys get consecutive buckets, 64 at a time. With ten million timers, each create otherwise misses the
     // processor's cache several times, which took 12 % of the time in "bench scale".
-    private const int RunBits = 6;
+    private const int NeighborBits = 6;
+
+    // The highest bits of a hash choose the part. The bits from this one upwards choose the bucket within the part.
+    private const int BucketShift = 28;
 
     private readonly List<WheelEntry[]> _pages = [];
 
@@ -126,13 +129,17 @@ internal sealed class WheelEntries
     private static int PartOf(long key) => (int)(HashOf(key) >> (64 - PartBits));
 
     private static int BucketOf(long key, int[] buckets) =>
-        ((int)(HashOf(key) >> 28) + (int)(key & ((1 << RunBits) - 1))) & (buckets.Length - 1);
+        ((int)(HashOf(key) >> BucketShift) + (int)(key & ((1 << NeighborBits) - 1))) & (buckets.Length - 1);
 
     /// <summary>Fibonacci hashing (Knuth, TAOCP vol. 3, §6.4). Use the highest bits, which are mixed best.</summary>
-    private static ulong HashOf(long key) => (ulong)(key >> RunBits) * 11400714819323198485UL;
+    private static ulong HashOf(long key) => (ulong)(key >> NeighborBits) * 11400714819323198485UL;
 }
 
 /// <summary>One timer of a <see cref="TimingWheel"/>: 28 bytes in an array. Links are indexes.</summary>
+/// <remarks>
+/// An entry is in two lists. Its bucket finds it by its key. Its slot, a list of the wheel, holds the timers that are
+/// due within the same span of time.
+/// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal struct WheelEntry
 {

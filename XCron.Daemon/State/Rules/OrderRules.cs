@@ -9,6 +9,7 @@ namespace XCron.Daemon.State.Rules;
 /// What the option in_order changes in a task's record. With in_order, Tuesday does not start until Monday has
 /// succeeded or is dismissed, and Monday is retried even after max_attempts. <c>Order</c> says what a time waits for.
 /// The handlers for retries, dismissals and updates call these pure functions, and so does <c>RecordChange</c>.
+/// Each member of <see cref="Ordering"/> names one effect of in_order, and is false without that option.
 /// </summary>
 internal static class OrderRules
 {
@@ -70,12 +71,17 @@ internal static class OrderRules
     {
         if (!task.Ordering.RetriesUntilDone(run) && !task.RetriesForTime)
             return false;
+
+        // A pause holds the run, and retryRun lets it have an attempt.
         if (run.IsHeldBy(isPaused: task.Phase == TaskPhase.Paused))
             return true;
 
+        // The run has begun, and retryRun ends the wait for its next attempt.
         var hasRetryTime = run is { RetryAtMs: not 0, State: not RunState.NotBegun };
         if (hasRetryTime || (task.RetriesForTime && run.IsRetrying))
             return true;
+
+        // There is no wait to end, but an update may have changed the body.
         return version.Has(Rule.RetriesTakeNewBodies) && HasFormerBody(task, run);
     }
 
@@ -93,6 +99,9 @@ internal static class OrderRules
         if (!isOldestDebt)
             return false;
 
+        // The spare room is for one run. The first limit is for all runs, and matters only in a follower, which can
+        // have more of them. The second is for the runs that follow no other run, as all do in a task that is no
+        // follower.
         var runsNotFromPredecessor = task.Runs.Count(static run => run.AfterRun.Length == 0);
         return task.Runs.Count < MaxRunsOfFollower(version) && runsNotFromPredecessor < OpenRuns.MaxInOrder;
     }
@@ -106,17 +115,17 @@ internal static class OrderRules
     /// </summary>
     public static TaskRecord Hasten(TaskRecord task, OpenRun run, long nowMs, ClusterVersion version)
     {
-        // A pause holds a follower's run that has not begun, unless the run is manual. So the run becomes manual. It is
-        // also marked as reopened, so that it does not count as a further manual run.
-        var becomesManual = run is { State: RunState.NotBegun, IsByHand: false };
+        // A pause holds a follower's run that has not begun, unless it is a run by hand. So it becomes one. It is also
+        // marked as reopened, so that it does not count as a further run by hand.
+        var becomesByHand = run is { State: RunState.NotBegun, IsByHand: false };
         return task.WithRun(run with
         {
             Body = version.Has(Rule.RetriesTakeNewBodies) ? null : run.Body,
             IsHeld = false,
             RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
             RetrySinceMs = 0,
-            IsByHand = run.IsByHand || becomesManual,
-            IsReopened = run.IsReopened || becomesManual,
+            IsByHand = run.IsByHand || becomesByHand,
+            IsReopened = run.IsReopened || becomesByHand,
         });
     }
 
@@ -151,7 +160,9 @@ internal static class OrderRules
         if (after.IsInOrder)
             return before.IsWatched ? ListOldest(after, ledger) : OweAll(after, ledger);
 
-        // in_order is switched off. Times that were dismissed while it was on must still not be sent.
+        // in_order is switched off. Times that were dismissed while it was on must still not be sent. Only with
+        // in_order does a ledger count the times after its listed debts. So LaterCount is cleared, and NextOwedMs = 0
+        // lets these times be named.
         var lastDismissed = ledger.Debts.LastOrDefault(static debt => debt.State == DebtState.Dismissed);
         var untilMs = Math.Max(ledger.DismissedUntilMs, lastDismissed.ScheduledMs);
         return after with { Ledger = ledger with { NextOwedMs = 0, LaterCount = 0, SkipUntilMs = untilMs } };
@@ -181,6 +192,8 @@ internal static class OrderRules
         var times = task.Runs.Where(static run => !run.IsByHand)
             .Select(static run => run.ScheduledMs).Append(task.QueuedDueMs).Where(static timeMs => timeMs != 0);
         var owed = new OwedTimes { Times = { times.Select(static timeMs => new EvenTimes { FirstMs = timeMs }) } };
+
+        // Times up to FreeUntilMs owe nothing because they came before the task was watched. These times must be owed.
         return DebtRules.AddDebts(task with { Ledger = ledger with { FreeUntilMs = 0 } }, owed);
     }
 
@@ -188,6 +201,8 @@ internal static class OrderRules
     /// Without in_order, a full ledger lists its newest debts and only counts the oldest. With in_order, the oldest
     /// waiting times run first, so they must be listed. If some of them are only counted, this drops the later entries,
     /// so that the times from the next due time on are named again.
+    /// For example, a task is paused since Monday, and its ledger counts Monday to Wednesday and lists Thursday. Only
+    /// the entry of Monday stays. The other days are still owed, and become debts again when they are named.
     /// </summary>
     private static TaskRecord ListOldest(TaskRecord task, Ledger ledger)
     {

@@ -30,6 +30,8 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
     public List<Wording> Warnings()
     {
         var effects = new ChangeEffects(state, calendars, _unit.GetValueOrDefault);
+
+        // isWatched: false leaves out the warnings that a watched task will run less often, or not at all in a period.
         var ofRuns = _unit.Values.Where(static task => task.Before is not null)
             .SelectMany(task => effects.OfRuns(task.Before!, task.After!, isWatched: false));
 
@@ -74,9 +76,11 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
 
         var definition = task.After!.Definition;
 
-        // A task waits for the tasks that it needs, and with in_order for its own earlier times. No task has the name
-        // "".
+        // A task waits for the tasks that it needs, and with in_order for its own earlier times. Without in_order, ""
+        // takes the place of its own name, and matches no task.
         var awaitedNames = definition.Needs.Append(task.After.IsInOrder ? definition.Name : "");
+
+        // Pairs compare by their time first, so this is the earliest time that an awaited task has yet to do.
         var (firstMs, awaited) = awaitedNames.Min(name => (dueMs.GetValueOrDefault(name, long.MaxValue), name));
 
         // The successes of the task in the cluster from that time on.

@@ -57,6 +57,9 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         if (_check is null || _check.Account != account)
             _check = new RepairCheck(state.Tasks, account, state.NowMs);
         var outcome = RunReports.Judge(_check, time);
+
+        // InDoubt also tells the client that calls about many runs leave this one out. In a watched task, they do that
+        // if a run of another schedule may be for the same period (RunIsNearby).
         return row with
         {
             Repair = RunReports.RepairOf(time, outcome),
@@ -77,7 +80,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             return WithSkipped(row, account, skips);
 
         var time = account.At(run.ScheduledMs);
-        var isLatest = (time.Latest?.Sequence ?? run.Cursor.Sequence) == run.Cursor.Sequence;
+        var isLatest = time.Latest?.Sequence is not { } latestSequence || latestSequence == run.Cursor.Sequence;
         var hasNotStarted = run.DueMs != 0;
         if (hasNotStarted && time.Standing != Standing.Dismissed)
         {

@@ -8,7 +8,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
 /// Makes the lists of listRuns that have one row for each scheduled time, oldest first: the outstanding times, the
-/// unsettled times of one task, and the waiting times of a task in order.
+/// unsettled times of one task, and the waiting times of a task with in_order.
 /// </summary>
 internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
 {
@@ -28,6 +28,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         var found = new FirstFew<(TaskAccount Account, long TimeMs), RunCursor>(request.Limit + 1);
         var isOutstanding = request.Status == Outstanding;
         var isWaiting = request.Status == RunPresenter.Waiting;
+
+        // A single task needs no place in the order of oldest debts, so its oldestMs is 0.
         var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
         foreach (var (oldestMs, id) in tasks)
         {
@@ -46,7 +48,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             foreach (var timeMs in times)
             {
                 // A full ledger only counts its older debts, and its first row stands for all of them. That row matches
-                // if since and until include any part of their span.
+                // if since and until include any part of their span, so its lastMs is the end of that span. Every other
+                // row is later than that, and its lastMs is its own time.
                 var lastMs = Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0);
                 var cursor = RunCursor.OfDue(timeMs, id);
                 if (request.Covers(timeMs, lastMs, cursor))
@@ -65,23 +68,23 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     }
 
     /// <summary>
-    /// For a task without a ledger. False if the list lacks some times of a row of skipped times, because they are too
-    /// many or the schedule has changed.
+    /// For a task without a ledger. False if the list lacks some of the skipped times in the task's history, because
+    /// they are too many or the schedule has changed.
     /// </summary>
     public bool ListsAllSkipped(ListRunsOperation.Request request, TaskAccount account)
     {
         var times = new ScheduledTimes(state, account);
         var room = MaxUnnamed;
-        foreach (var row in account.Skips.Where(HasUnnamedTimes))
+        foreach (var skips in account.Skips.Where(HasUnnamedTimes))
         {
-            var listed = times.Within(row).Take(room).ToList();
+            var listed = times.Within(skips).Take(room).ToList();
             room -= listed.Count;
-            if (row.IsDismissed || account.Task.IsFollower)
+            if (skips.IsDismissed || account.Task.IsFollower)
                 continue;
 
-            var lacksTimes = listed.Distinct().Count() < row.Missed;
-            var cursor = RunCursor.OfDue(row.LastScheduledMs, account.Task.Id);
-            if (lacksTimes && request.Covers(row.ScheduledMs, row.LastScheduledMs, cursor))
+            var lacksTimes = listed.Distinct().Count() < skips.Missed;
+            var cursor = RunCursor.OfDue(skips.LastScheduledMs, account.Task.Id);
+            if (lacksTimes && request.Covers(skips.ScheduledMs, skips.LastScheduledMs, cursor))
                 return false;
         }
 
@@ -100,7 +103,10 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             .Select(static time => time.ScheduledMs).Distinct();
     }
 
-    /// <summary>A row of skipped times stores only its first and its last time.</summary>
+    /// <summary>
+    /// The history stores only the first and the last of several skipped times. If they are more than two, those in
+    /// between must be computed.
+    /// </summary>
     private static bool HasUnnamedTimes(FinishedRun skips) => skips.Missed > 2;
 
     private TaskRunResponse RowOf(TaskAccount account, TimeAccount time, bool isOnlyTask)
@@ -124,6 +130,9 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
 
         if (time.Latest?.Open is { } open)
             return open.State == RunState.AwaitingRetry ? row with { Work = time.Work.Name() } : row;
+
+        // No run is open. The history may have forgotten the latest run, but the debt still knows how it has ended. If
+        // the time was skipped, no work has started.
         return row with
         {
             Status = debt.Status is { } status ? RunPresenter.StatusName(status) : RunPresenter.Due,

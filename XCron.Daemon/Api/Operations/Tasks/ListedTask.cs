@@ -96,6 +96,7 @@ internal readonly record struct ShownRuns(long UntilMs, long OpenSequence)
         if (time.Latest?.Open is { } open)
             return open.Sequence <= OpenSequence;
 
+        // A run that was shown while it was open may have ended since, after UntilMs. The person has still seen it.
         var wasShownOpen = time.Latest?.Sequence == OpenSequence;
         return wasShownOpen || LastChangeMs(time) <= UntilMs;
     }

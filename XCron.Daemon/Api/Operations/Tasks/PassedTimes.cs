@@ -21,20 +21,20 @@ internal static class PassedTimes
     private const int MaxKept = 1000;
 
     /// <param name="update">Has the first due time of the new schedule, and the current time.</param>
-    /// <param name="task">The new definition.</param>
+    /// <param name="draft">The new definition.</param>
     /// <param name="record">The task as it is.</param>
     /// <param name="calendars">The calendars that exist now.</param>
     /// <param name="newCalendars">The calendars that will exist after the update.</param>
     public static void Settle(
-        UpdateTask update, in TaskDraft task, TaskRecord record, CalendarTable calendars, CalendarTable newCalendars)
+        UpdateTask update, in TaskDraft draft, TaskRecord record, CalendarTable calendars, CalendarTable newCalendars)
     {
         record = CalendarPlanner.AsReplanned(record, calendars, update.NowMs);
         var isDue = record.NextDueMs != 0 && record.NextDueMs <= update.NowMs;
         if (!isDue && record.QueuedDueMs == 0)
             return;
 
-        var newTimes = NewTimesOf(update, in task, record, newCalendars);
-        var maxRuns = task.Number(TaskFields.MaxRuns);
+        var newTimes = NewTimesOf(update, in draft, record, newCalendars);
+        var maxRuns = draft.Number(TaskFields.MaxRuns);
 
         // A task has room for one queued time, which an update to other times empties (DropsQueued). A passed time can
         // be put there, if max_runs leaves a run for it and one for the next due time.
@@ -47,12 +47,12 @@ internal static class PassedTimes
         var oldTimes = new ScheduleCache().FindDueTimes(record, calendars);
         var firstMs = record.NextDueMs;
 
-        // Walk back from the latest passed time, and move the next due time back with it. That goes on while the new
-        // schedule has the time, and no further time after it that the old one lacks. These times stay due, and follow
-        // the misfire setting. lastMs is the latest time that is not kept yet, or 0 if all are kept.
+        // Walk back from the latest passed time, and move the next due time back with it. These times stay due, and
+        // follow the misfire setting. lastMs is the latest time that is not kept yet, or 0 if all are kept.
         var lastMs = oldTimes?.Latest(firstMs, update.NowMs) ?? firstMs;
         for (var kept = 0; kept < MaxKept && lastMs != 0 && Has(newTimes, lastMs); kept++)
         {
+            // Stop if the new schedule has another time in between. It would become due, although it never was.
             if (newTimes!.NextAfter(lastMs) != update.NextDueMs)
                 break;
             update.NextDueMs = lastMs;
@@ -72,6 +72,8 @@ internal static class PassedTimes
         // All times from firstMs to lastMs are left over, and are skipped.
         var count = lastMs == 0 ? 0 : 1 + (oldTimes?.Count(firstMs, lastMs) ?? 0);
         update.Skipped = count == 0 ? null : new SkippedTimes { FirstMs = firstMs, LastMs = lastMs, Count = count };
+
+        // A watched task owes its passed times, whether they are kept or skipped.
         update.Owed = DebtPlanner.NamePassed(record, oldTimes, update.NowMs, lastMs);
 
         long Before(long timeMs) => timeMs == firstMs ? 0 : oldTimes!.Latest(firstMs, timeMs - 1);
@@ -81,13 +83,13 @@ internal static class PassedTimes
 
     /// <summary>Null for @after, @manual and @delay, which have no times of their own.</summary>
     private static DueTimes? NewTimesOf(
-        UpdateTask update, in TaskDraft task, TaskRecord record, CalendarTable calendars)
+        UpdateTask update, in TaskDraft draft, TaskRecord record, CalendarTable calendars)
     {
-        if (update.NextDueMs == 0 || ScheduleParser.ReadDelayMs(task.Text(TaskFields.Format)) != 0)
+        if (update.NextDueMs == 0 || ScheduleParser.ReadDelayMs(draft.Text(TaskFields.Format)) != 0)
             return null;
         var after = record with
         {
-            DefinitionBytes = update.Definition.ToByteArray(), NextDueMs = update.NextDueMs, Plan = task.Plan,
+            DefinitionBytes = update.Definition.ToByteArray(), NextDueMs = update.NextDueMs, Plan = draft.Plan,
         };
         return new ScheduleCache().FindDueTimes(after, calendars);
     }

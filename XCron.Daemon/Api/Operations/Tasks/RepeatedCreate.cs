@@ -16,7 +16,10 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </summary>
 internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, TaskValidator validator)
 {
-    /// <summary>For each request, returns the existing task, or the reason why there is none.</summary>
+    /// <summary>
+    /// Looks at the creates that were refused before they reached the log. For each, it returns the task that an
+    /// earlier call has created, or else an error.
+    /// </summary>
     public async ValueTask<CreateOutcome[]> FindAsync(
         IReadOnlyList<RefusedCreate> refused, CancellationToken cancellationToken)
     {
@@ -24,12 +27,13 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
         for (var i = 0; i < names.Length; i++)
             names[i] = refused[i].Json is { } json ? NameIn(json) : null;
 
-        // Another node may have acknowledged the first create, and this node may not have applied it yet.
-        var hasBarrier = Array.TrueForAll(names, static name => name is null)
-            || await state.Replica.ReadBarrierAsync(cancellationToken);
+        // Another node may have acknowledged the first create, and this node may not have applied it yet. The barrier
+        // waits for that, and is needed only if there is a name to look up.
+        var hasNoNames = Array.TrueForAll(names, static name => name is null);
+        var isFreshEnough = hasNoNames || await state.Replica.ReadBarrierAsync(cancellationToken);
         var outcomes = new CreateOutcome[names.Length];
         for (var i = 0; i < names.Length; i++)
-            outcomes[i] = Find(refused[i], names[i], hasBarrier);
+            outcomes[i] = Find(refused[i], names[i], isFreshEnough);
         return outcomes;
     }
 
@@ -71,11 +75,11 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             "a task that this one needs or follows was created or changed only after it; send this one again, and "
             + "list each task after those that it needs");
 
-    private CreateOutcome Find(RefusedCreate create, string? name, bool hasBarrier)
+    private CreateOutcome Find(RefusedCreate create, string? name, bool isFreshEnough)
     {
         if (name is null)
             return CreateOutcome.Of(create.Error);
-        if (!hasBarrier)
+        if (!isFreshEnough)
             return CreateOutcome.Of(WriteOutcome.NoMajority);
         return state.Tasks.FindHolder(name) is { } record && IsSame(create.Json, record)
             ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
