@@ -11,8 +11,10 @@ namespace XCron.Daemon.Schedules;
 internal interface IWorkSchedule : ISchedule
 {
     /// <summary>
-    /// Returns the mark of a due time: its last unmoved time, or with working_days its month and position. Marks are
-    /// positive and rise with the due times. They hold only for the same expression, zone, day_off and working_days.
+    /// Returns the mark of a due time. It stands for the time before the calendar moved it, or for the last such time
+    /// if several move to the same one. With working_days, it stands for the month and the position: a number in that
+    /// option, such as -1 for the last working day. Marks are positive and rise with the due times. They hold only for
+    /// the same expression, zone, day_off and working_days.
     /// </summary>
     long MarkOf(long dueUnixMs);
 
@@ -23,6 +25,7 @@ internal interface IWorkSchedule : ISchedule
 }
 
 /// <summary>Crontab lines on working days: the same times of day as without a calendar, on other days.</summary>
+/// <remarks>A "wall" value is a time on the local clock, in seconds since 1970.</remarks>
 internal sealed class WorkCrontabSchedule : IWorkSchedule
 {
     private const int SecondsPerDay = 86_400;
@@ -69,11 +72,11 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
         // Walk through the local times until one has a higher mark. MarkOfWall explains the two parts of a mark. The
         // walk begins at the midnight of a day with runs that is not after the marked day.
         var markedDay = Math.DivRem(mark, SecondsPerDay, out var markedSecond);
-        var start = _rule.Positions.Count == 0
+        var startDay = _rule.Positions.Count == 0
             ? markedDay
             : new DateOnly(1970, 1, 1).AddMonths((int)(markedDay / MarksPerMonth)).DayNumber - EpochDay;
-        var earlier = Math.Max(0, _times.AtOrBefore(start * SecondsPerDay));
-        var wall = _times.AtOrAfter(earlier - earlier % SecondsPerDay);
+        var earlierWall = Math.Max(0, _times.AtOrBefore(startDay * SecondsPerDay));
+        var wall = _times.AtOrAfter(earlierWall - earlierWall % SecondsPerDay);
         while (wall != CrontabCalendar.None)
         {
             var found = MarkOfWall(wall);
@@ -82,7 +85,8 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
 
             // This time is used. On the marked day, go on after the marked second. Skip an earlier day as a whole.
             var midnight = wall - wall % SecondsPerDay;
-            wall = _times.AtOrAfter(midnight + (found / SecondsPerDay == markedDay ? markedSecond + 1 : SecondsPerDay));
+            var isMarkedDay = found / SecondsPerDay == markedDay;
+            wall = _times.AtOrAfter(midnight + (isMarkedDay ? markedSecond + 1 : SecondsPerDay));
         }
 
         var dueMs = wall == CrontabCalendar.None ? 0 : NextAfter(_zone.FirstReached(wall) * 1000 - 1);

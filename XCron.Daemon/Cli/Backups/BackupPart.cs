@@ -16,7 +16,10 @@ internal sealed class BackupPart
 {
     private const int PieceBytes = 256 * 1024;
 
+    // The ids of the tasks in this part.
     private readonly HashSet<string> _tasks = new(StringComparer.Ordinal);
+
+    // The queues and calendars that they use. Key is the kind of line, such as "queue".
     private readonly HashSet<(string Key, string? Name)> _needed = [];
 
     /// <summary>The tasks that were not asked for, but are linked to a task that was.</summary>
@@ -30,15 +33,15 @@ internal sealed class BackupPart
 
     /// <param name="prefix">Takes the names that begin with this. Null for none.</param>
     /// <param name="names">Takes these names or ids too.</param>
-    /// <param name="followsNeeds">Whether the tasks that needs links are taken too, like those of a chain.</param>
+    /// <param name="followsNeeds">Whether the option <c>needs</c> makes tasks relatives, as a chain does.</param>
     /// <exception cref="InvalidDataException">The file is damaged, or lacks a task.</exception>
     public static async Task<BackupPart> FindAsync(
         FileStream file, string? prefix, string[] names, bool followsNeeds, CancellationToken cancellationToken)
     {
         var part = new BackupPart();
         var missing = names.ToHashSet(StringComparer.Ordinal);
-        var chained = new List<TaskLine>();
-        var taken = new Queue<TaskLine>();
+        var possibleRelatives = new List<TaskLine>();
+        var toVisit = new Queue<TaskLine>();
         await foreach (var (line, key) in ReadAsync(file, cancellationToken))
         {
             if (key != BackupLines.TaskKey)
@@ -51,7 +54,7 @@ internal sealed class BackupPart
             var task = TaskLine.Of(line);
             var mayHaveRelatives = task.IsInChain || (followsNeeds && task.IsPeriodic);
             if (mayHaveRelatives)
-                chained.Add(task);
+                possibleRelatives.Add(task);
             var isNamedByName = missing.Remove(task.Name);
             var isNamedById = missing.Remove(task.Id);
             if (isNamedByName || isNamedById)
@@ -61,7 +64,7 @@ internal sealed class BackupPart
             part.Asked.Add(line.Number);
             part.Add(task);
             if (mayHaveRelatives)
-                taken.Enqueue(task);
+                toVisit.Enqueue(task);
         }
 
         if (missing.Count > 0 || part._tasks.Count == 0)
@@ -73,17 +76,17 @@ internal sealed class BackupPart
 
         // Add the relatives in both directions, and then theirs. A task is "earlier" than those that run after it or
         // need it.
-        var byName = chained.ToLookup(static task => task.Name);
-        var byEarlier = chained.SelectMany(EarlierOf, static (task, name) => (task, name))
+        var byName = possibleRelatives.ToLookup(static task => task.Name);
+        var byEarlier = possibleRelatives.SelectMany(EarlierOf, static (task, name) => (task, name))
             .ToLookup(static link => link.name, static link => link.task);
-        while (taken.TryDequeue(out var task))
+        while (toVisit.TryDequeue(out var task))
         {
             foreach (var relative in byEarlier[task.Name].Concat(EarlierOf(task).SelectMany(name => byName[name])))
             {
                 if (!part.Add(relative))
                     continue;
                 part.Relatives.Add(relative.Name is "" ? relative.Id : relative.Name);
-                taken.Enqueue(relative);
+                toVisit.Enqueue(relative);
             }
         }
 
@@ -105,7 +108,7 @@ internal sealed class BackupPart
             // Write line breaks until this line has the same number as in the file.
             for (; number < line.Number; number++)
                 piece.WriteByte((byte)'\n');
-            if (Has(line, key))
+            if (IsInPart(line, key))
             {
                 var kept = key == BackupLines.LastKey ? Recount(line, dropped) : line.Bytes;
                 piece.Write(kept.Span);
@@ -167,12 +170,12 @@ internal sealed class BackupPart
         return _tasks.Add(task.Id);
     }
 
-    private bool Has(LineReader.Line line, string key)
+    private bool IsInPart(LineReader.Line line, string key)
     {
         using var json = BackupFile.Parse(line);
         return key switch
         {
-            BackupLines.ChangeKey => false,
+            BackupLines.ChangeKey => false, // the journal is restored only with the whole file
             BackupLines.TaskKey or BackupLines.FailureKey => _tasks.Contains(TextAt(json.RootElement, "task_id")),
             BackupLines.QueueKey or BackupLines.CalendarKey =>
                 _needed.Contains((key, TextAt(json.RootElement, key, "name"))),
@@ -206,7 +209,7 @@ internal sealed class BackupPart
                 [TextAt(root, "task", "queue"), .. jobs])
             {
                 IsInChain = after is not null || TextAt(root, "has_followers") == bool.TrueString,
-                IsPeriodic = TextAt(root, "task", "type") != "2",
+                IsPeriodic = TextAt(root, "task", "type") != "2", // type 2 is one-time
                 Needs = root.TryGetProperty("task", out var task) && TextAt(task, "needs") is ['[', ..]
                     ? [.. task.GetProperty("needs").EnumerateArray().Select(static name => name.ToString())]
                     : [],

@@ -69,35 +69,38 @@ internal static class BackfillCommand
         if (ZoneCatalog.TryFind(zone, out var known))
             cli.ShowTimesIn(known);
         var reply = await SendAsync(cli, body, isDryRun: true);
-        var plan = reply.Data;
+        var preview = reply.Data;
 
         // Existing without a backfill means that all runs of the range are done already.
-        if (plan is { Existing: true, Backfill: null })
+        if (preview is { Existing: true, Backfill: null })
         {
             cli.Report("There is nothing to send.", reply.Json);
             return ExitCode.Ok;
         }
 
-        var isNew = plan.Backfill is null;
+        var isNew = preview.Backfill is null;
+
         // A backfill that a pause or a restore has stopped is continued. One that a failed run has stopped is not.
-        var starts = isNew || plan.Backfill is { StoppedBy: not (null or BackfillWords.Run) };
-        var what = $"{Words.Count(plan.Steps.Sum(static step => step.Runs), "run")}"
+        var canContinue = preview.Backfill is { StoppedBy: not (null or BackfillWords.Run) };
+        var willSend = isNew || canContinue;
+        var what = $"{Words.Count(preview.Steps.Sum(static step => step.Runs), "run")}"
             + (cli.Get(Again) ? " again, with new run ids" : "");
-        if (starts)
-            Show(cli, plan);
+        if (willSend)
+            Show(cli, preview);
         if (cli.IsDryRun)
         {
             cli.Report(
-                starts ? $"Would send {what}." : $"This backfill exists: {Describe(cli, plan.Backfill!)}.", reply.Json);
-            if (starts && cli.Get(Again) && cli.Get(Plan) is null)
-                cli.Terminal.Note($"To send them once, repeat this with --plan {plan.Plan} in place of --dry-run.");
+                willSend ? $"Would send {what}." : $"This backfill exists: {Describe(cli, preview.Backfill!)}.",
+                reply.Json);
+            if (willSend && cli.Get(Again) && cli.Get(Plan) is null)
+                cli.Terminal.Note($"To send them once, repeat this with --plan {preview.Plan} in place of --dry-run.");
             return ExitCode.Ok;
         }
 
-        if (starts)
+        if (willSend)
         {
             await cli.ConfirmAsync(isNew ? $"Send {what}?" : $"Continue the backfill, and send {what}?");
-            body["plan"] = plan.Plan;
+            body["plan"] = preview.Plan;
             reply = await SendAsync(cli, body, isDryRun: false);
         }
 
@@ -127,23 +130,23 @@ internal static class BackfillCommand
     private static string EdgeOf(Invocation cli, Option<string> option, string zone)
     {
         // The end of a range is excluded in the API, so --to gets one more day or millisecond.
-        var after = option == To ? 1 : 0;
+        var extra = option == To ? 1 : 0;
         if (TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date)
-            return $"{date.AddDays(after):O} 00:00 {zone}";
+            return $"{date.AddDays(extra):O} 00:00 {zone}";
         if (cli.GetLocalTime(option, zone) is { } time)
-            return $"{time.AddMilliseconds(after):yyyy-MM-dd HH:mm:ss.fff} {zone}";
-        return UnixTime.Format(cli.GetTime(option)!.Value.UnixMs + after);
+            return $"{time.AddMilliseconds(extra):yyyy-MM-dd HH:mm:ss.fff} {zone}";
+        return UnixTime.Format(cli.GetTime(option)!.Value.UnixMs + extra);
     }
 
-    private static void Show(Invocation cli, BackfillResponse plan)
+    private static void Show(Invocation cli, BackfillResponse preview)
     {
-        var first = cli.Times.WithOffset(plan.Times[0]);
-        var last = cli.Times.WithOffset(plan.Times[^1]);
+        var first = cli.Times.WithOffset(preview.Times[0]);
+        var last = cli.Times.WithOffset(preview.Times[^1]);
         List<Styled[]> lines =
         [
-            [plan.Times.Count == 1 ? $"1 time: {first}" : $"{Words.Count(plan.Times.Count, "time")}: {first} "
+            [preview.Times.Count == 1 ? $"1 time: {first}" : $"{Words.Count(preview.Times.Count, "time")}: {first} "
                 + $"to {last}"],
-            .. plan.Steps.Select(
+            .. preview.Steps.Select(
                 static step => (Styled[])[$"  {step.Name ?? step.TaskId}: {Words.Count(step.Runs, "run")}"]),
         ];
         if (cli.IsJson)
@@ -192,7 +195,7 @@ internal static class BackfillCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>The plan makes the call safe to repeat.</summary>
+    /// <summary>The field plan names the backfill that the dry run has shown, so the call is safe to repeat.</summary>
     private static Task<ApiReply<BackfillResponse>> SendAsync(Invocation cli, JsonObject body, bool isDryRun)
     {
         body["dry_run"] = isDryRun;

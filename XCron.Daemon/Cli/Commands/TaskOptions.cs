@@ -77,7 +77,10 @@ internal static partial class TaskOptions
         };
     }
 
-    /// <summary>The path of the field that an option sets, such as callback.timeout. Any other text stays.</summary>
+    /// <summary>
+    /// The path of the field that an option sets: --timeout gives callback.timeout, and --done-within gives
+    /// done_within. It also reads the values of --unset, so a path such as callback.headers.X-Team stays as it is.
+    /// </summary>
     public static string FieldOf(string option) => option.TrimStart('-').Replace('-', '_') switch
     {
         "header" or "headers" => "callback.headers",
@@ -105,12 +108,16 @@ internal static partial class TaskOptions
     public static string ToRequest(JsonObject fields, OwnBody? body)
     {
         // The texts are joined by hand, because a JSON writer could change the bytes of the body. [..^1] removes a
-        // closing brace, so that one more field can follow.
+        // closing brace, so that one more field can follow. A callback without fields is left out.
         var others = fields.DeepClone().AsObject();
         var callback = others["callback"]?.ToJsonString() ?? "null";
         others.Remove("callback");
         if (body is not null)
+        {
+            // For example, {"url":"U"} becomes {"url":"U","body":BODY}.
             callback = $"{callback[..^1]}{(callback == "{}" ? "" : ",")}\"{body.Field}\":{body.Json}}}";
+        }
+
         return callback == "{}" ? others.ToJsonString() : $"{others.ToJsonString()[..^1]},\"callback\":{callback}}}";
     }
 
@@ -184,7 +191,10 @@ internal static partial class TaskOptions
         fields.Where(static field => field.Value is not null)
             .Select(static field => KeyValuePair.Create(field.Name, field.Value)));
 
-    /// <summary>It begins with a word, but not as PT45S does, or it is only a time of day.</summary>
+    /// <summary>
+    /// Matches a text that begins with a letter, such as "daily at 4:00", and a bare time of day, such as "4:00". An
+    /// ISO duration, such as PT45S, does not match.
+    /// </summary>
     [GeneratedRegex(@"^\s*(?![Pp][Tt0-9])\p{L}|^[0-9]{1,2}:[0-9]{2}$")]
     private static partial Regex InWords();
 

@@ -21,14 +21,16 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var listed = await ListAsync();
         var rows = listed.ConvertAll(static row => row.Data);
 
-        // Wanted are the runs that need a repair, unless their work may be done, and the blocking run if it waits for a
-        // retry.
+        // Wanted are the runs that need a repair, and the run that blocks the task if it waits for a retry. A run in
+        // doubt is left out, because the service may have done its work already.
         var wanted = rows.FindAll(row => row is { NeedsRepair: true, InDoubt: false }
             || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
         var inDoubt = rows.Count(static row => row.InDoubt);
+
+        // The table omits the times that another time holds back.
         Show(rows.FindAll(static row => row.WaitsFor is null), inDoubt);
 
-        // The node decides what is left out, and its warnings must come before the question.
+        // The node may leave out some wanted runs too (leftOut), and its warnings must come before the question.
         var plan = wanted.Count == 0
             ? null
             : await RepairRequest.SendAllAsync(cli.Api, task.TaskId, wanted[0].ScheduledTime, isDryRun: true);
@@ -51,7 +53,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
             await StartAllAsync(wanted);
         }
 
-        var others = wanted.Count - leftOut - _started;
+        var changedMeanwhile = wanted.Count - leftOut - _started;
         result["started"] = _started;
         var failed = 0;
         if (cli.Get(RunCommand.Wait))
@@ -65,7 +67,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
                 " ",
                 wanted.Count == 0 ? "Nothing was started." : $"Started {Words.Count(_started, "run")} of {task.Label}.",
                 leftOut > 0 ? $"Left out, and still unresolved: {leftOut}." : null,
-                others > 0 ? $"Not started, because they have changed meanwhile: {others}." : null,
+                changedMeanwhile > 0 ? $"Not started, because they have changed meanwhile: {changedMeanwhile}." : null,
                 failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unresolved" : null),
             JsonElement.Parse(result.ToJsonString()));
         var holdup = await Holdup.ReadAsync(cli.Api, task);
@@ -121,15 +123,15 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         {
             var next = (Moment?)rows[0].ScheduledTime;
             var lastMs = rows[^1].ScheduledTime.UnixMs;
-            for (var began = cli.Time.GetTimestamp(); ;)
+            for (var waitingSince = cli.Time.GetTimestamp(); ;)
             {
                 var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, next);
                 _started += response.Started ?? 0;
                 next = response.ScheduledTime;
                 if (next is not { } time || time.UnixMs > lastMs)
                     return;
-                began = response.Started > 0 ? cli.Time.GetTimestamp() : began;
-                await WaitForRoomAsync(cli.Time.GetElapsedTime(began));
+                waitingSince = response.Started > 0 ? cli.Time.GetTimestamp() : waitingSince;
+                await WaitForRoomAsync(cli.Time.GetElapsedTime(waitingSince));
             }
         }
         catch (Exception error) when (error is CommandException or OperationCanceledException)

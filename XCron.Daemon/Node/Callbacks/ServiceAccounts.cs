@@ -2,7 +2,10 @@ using XCron.Daemon.Node.Tls;
 
 namespace XCron.Daemon.Node.Callbacks;
 
-/// <summary>The credentials of this node, each with its token and its certificate. Thread-safe.</summary>
+/// <summary>
+/// Has one account for each [[callback.credentials]] entry of the configuration. An account holds the token and the
+/// client certificate with which this node calls a service. Thread-safe.
+/// </summary>
 internal sealed class ServiceAccounts
 {
     // Replaced by a reload while attempts read it. Longer prefixes come first.
@@ -21,6 +24,8 @@ internal sealed class ServiceAccounts
                 Array.Find(_all, kept => kept.Credentials == entry) ?? new ServiceAccount(entry, tls)),
         ];
         _all = all;
+
+        // CallbackTls lists the certificates that are in use, so it must know those of the entries too.
         tls.Partners =
         [
             .. all.Where(static one => one.Credentials.Files is not null)

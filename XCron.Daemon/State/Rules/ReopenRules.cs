@@ -61,17 +61,20 @@ internal static class ReopenRules
 
         // No backfill waits for the run, so its success starts the followers like any other success.
         marks &= ~RunMarks.Backfill;
+
+        // If a backfill opened the run to repeat its time, the followers must still repeat that time after the success.
         var mustFollowersRepeat = BackfillRules.IsRepetition(ended) && version.Has(Rule.OwedRepetitions);
         return mustFollowersRepeat ? marks | RunMarks.RepeatsSteps : marks;
     }
 
     /// <summary>
-    /// The run leaves the history. If it is the task's open failure, the record must keep it instead.
+    /// The run leaves the history. If it is the task's open failure (the failed run that makes the task count as
+    /// failing), the record must keep it instead.
     /// </summary>
     private static FinishedRun? KeptFailureDuringRetry(TaskRecord record, FinishedRun ended, ClusterVersion version)
     {
-        if (StaysFailed(ended, version) && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence)
-            return open;
+        if (StaysFailed(ended, version) && record.ScheduledFailure is { } failure && failure.Sequence == ended.Sequence)
+            return failure;
         return record.KeptFailure?.Sequence == ended.Sequence ? null : record.KeptFailure;
     }
 
@@ -91,13 +94,13 @@ internal static class ReopenRules
     /// </summary>
     private static TaskRecord CountRemembered(TaskRecord task)
     {
-        var ended = new RecordAccount(task).Rows.Append(task.KeptFailure).OfType<FinishedRun>()
+        var remembered = new RecordAccount(task).Rows.Append(task.KeptFailure).OfType<FinishedRun>()
             .Where(run => run.Status != RunStatus.Skipped && task.Runs.Find(run.Sequence) is null)
             .DistinctBy(static run => run.Sequence).ToList();
         return task with
         {
-            RunCount = Math.Max(task.RunCount, ended.Count),
-            FailCount = Math.Max(task.FailCount, ended.Count(static run => run.IsFailure)),
+            RunCount = Math.Max(task.RunCount, remembered.Count),
+            FailCount = Math.Max(task.FailCount, remembered.Count(static run => run.IsFailure)),
         };
     }
 

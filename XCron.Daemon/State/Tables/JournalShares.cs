@@ -31,9 +31,10 @@ internal static class JournalShares
         List<JournalEntry> all = [.. entries];
         RemoveNewest(all);
 
-        // A key without a prefix can spread over all names. So if the largest authors have more than half of all bytes,
-        // only their entries are considered. A team without keys can spread over many addresses, and is then found by
-        // its names.
+        // The author of an entry is the API key or the address that made the change. A busy key without a prefix can
+        // change tasks of all teams, so grouping by names would not find it. So if the largest authors have more than
+        // half of all bytes, only their entries are considered. Otherwise all are: a busy team without keys may call
+        // from many addresses, and then only its names give it away.
         List<JournalEntry> ofLargestAuthors = [.. Largest(all, AuthorOf).SelectMany(static group => group)];
         var candidates = 2 * BytesOf(ofLargestAuthors) > BytesOf(all) ? ofLargestAuthors : all;
         List<JournalEntry> found = [];

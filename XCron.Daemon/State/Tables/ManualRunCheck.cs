@@ -14,8 +14,9 @@ namespace XCron.Daemon.State.Tables;
 /// through this class, so the order of the refusals must stay. It changes nothing, and any thread may ask.
 /// </summary>
 /// <remarks>
-/// Example: Monday's run has failed. RetryRun opens that run again, with its id. A RunTask for Monday only returns the
-/// failed run, because a time gets one run. A RunTask that names the failed run in "again" opens a new run.
+/// Example: Monday's run has failed. RetryRun opens that run again, with its id. A RunTask for Monday changes nothing
+/// and returns the failed run as Known, because a time gets one run. A RunTask that names the failed run in "again"
+/// opens a new run.
 /// The parameter pendingRuns says how many runs the caller will open before this one. They need room too.
 /// </remarks>
 internal sealed class ManualRunCheck(StateTables tables)
@@ -76,6 +77,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     }
 
     /// <summary>Whether the task can open a run for this time, after the pending runs.</summary>
+    /// <remarks>With in_order, the oldest debt may exceed the limit, because the open runs all wait for it.</remarks>
     public bool HasRoom(TaskRecord task, long timeMs, int pendingRuns) =>
         task.Runs.Count + pendingRuns < OpenRuns.MaxCount || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
 
@@ -110,9 +112,10 @@ internal sealed class ManualRunCheck(StateTables tables)
             && account.OfRun(id.Sequence) is { IsBodyForgotten: true })
             return new(ResultCode.BodyForgotten);
 
-        // UnrepeatedAt is a count: the proposer saw that the run was not repeated when this many runs had ended or were
-        // skipped. It is 0 if the proposer does not know. Another call may have repeated the run since then. The
-        // history shows that only if few runs have ended since, so otherwise the command is refused.
+        // UnrepeatedAt is a count of ended and skipped runs, or 0 if the proposer does not know. For example, 100 says
+        // that nobody had repeated the run when the task had 100 of them. Another call may have repeated it since. If
+        // the task now has 103, the history would still show that repetition. If it has 150, the history may have
+        // dropped it, so the command is refused.
         if (command.UnrepeatedAt == 0)
             return new(ResultCode.UnknownRun);
         var endedSince = task.RunCount + task.MissedCount - command.UnrepeatedAt;

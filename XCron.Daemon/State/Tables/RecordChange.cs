@@ -44,10 +44,11 @@ internal readonly record struct RecordChange(
         }
 
         // 3. With in_order, a run that fails stays open, so pass 1 has missed its failure. This records that failure,
-        // and lets a pause hold the run.
+        // and marks the run as held if the task is paused.
         after = OrderRules.Carry(before, after);
 
-        // For a one-time task, this notes when its run first failed. With retry.for, it also lets a pause hold the run.
+        // For a one-time task, this notes when its run first failed. With retry.for, it also marks the run as held if
+        // the task is paused.
         after = RetryWindow.Carry(before, after, version);
 
         // 4. Whether a due time had to wait for a backfill. This depends on no other pass.
@@ -64,9 +65,13 @@ internal readonly record struct RecordChange(
         return new(stored, after.JustEnded, owed, after.JustCorrected);
     }
 
+    /// <summary>KeptUntilMs says when a failed one-time task is removed, so it applies only to such a task.</summary>
     private static bool IsKeptOnlyForItsFailure(TaskRecord task) => task.IsUnrepairedOneTime && !task.IsNeverSwept;
 
-    /// <summary>Clears the fields in which a rule reports what it has just done. They are never stored.</summary>
+    /// <summary>
+    /// Clears the fields in which a rule reports what it has just done. They are never stored. JustForgottenMs, the
+    /// latest time of the runs that the history has just dropped, lives on in ForgottenMs.
+    /// </summary>
     private static TaskRecord AsStored(TaskRecord task, ClusterVersion version) => task with
     {
         JustEnded = [],

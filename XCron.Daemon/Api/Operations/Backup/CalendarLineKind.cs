@@ -16,12 +16,15 @@ internal sealed class CalendarLineKind : ILineKind
     private static readonly LineTable<RestoreItem> Line = new LineTable<RestoreItem>("")
         .Add(
             new(Name, FieldType.Object, "an object") { Fields = static () => CalendarJson.Stored },
-            static _ => true,
-            static (line, item) => Write(line.Json, item.Calendar),
-            Read)
+            has: static _ => true,
+            write: static (line, item) => Write(line.Json, item.Calendar),
+            read: Read)
         .Required();
 
-    /// <summary>The plan in the line of a task.</summary>
+    /// <summary>
+    /// The field calendar_plan, which is in the line of a task and not in that of a calendar. It says which runs the
+    /// task has had, so that a change of its calendar neither repeats nor drops one.
+    /// </summary>
     public static LineTable<CalendarPlan> Plan { get; } = new LineTable<CalendarPlan>("calendar_plan.")
         .Count("calendar_hash", plan => plan.CalendarHash, (plan, value) => plan.CalendarHash = value)
         .Count("used_mark", plan => plan.UsedMark, (plan, value) => plan.UsedMark = value)

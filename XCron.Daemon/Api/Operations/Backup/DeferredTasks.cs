@@ -21,8 +21,9 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// before "report" exists, and Monday would get no report.
 /// </summary>
 /// <remarks>
-/// A unit is a group of tasks that chains and needs link. It is a replacing unit if one of its tasks replaces a task of
-/// the cluster. The deferred tasks are about to be stored, so they count as task memory.
+/// A unit is a group of tasks that are linked by <c>@after</c> or by the option <c>needs</c>. It is a replacing unit if
+/// one of its tasks replaces a task of the cluster. A slot is one of a queue's max_concurrent. The deferred tasks are
+/// about to be stored, so they count as task memory.
 /// </remarks>
 internal sealed partial class DeferredTasks(
     StateAccess state, MemoryBudget budget, IImportTarget target, ChainImport chains) : IDisposable
@@ -166,10 +167,11 @@ internal sealed partial class DeferredTasks(
         var units = FindReplacingUnits();
         var ranks = RankAll(units);
 
-        // Kahn's algorithm: a task is ready when all its followers are written.
+        // Kahn's algorithm: a task is ready when all its followers are written. Ready tasks are written by rank, then
+        // by unit, and then in the order of the file.
         var unwrittenFollowers = _followers.ToDictionary(static pair => pair.Key, static pair => pair.Value.Count);
         var predecessorsByName = Indexes.Where(HasFollowersInFile).ToLookup(index => _entries[index].Name!);
-        var ready = new PriorityQueue<int, (Rank, int?, int)>(
+        var ready = new PriorityQueue<int, (Rank Rank, int? Unit, int Index)>(
             Indexes.Where(index => !HasFollowersInFile(index)).Select(index => (index, PriorityOf(index))));
 
         // A task begins a group if its rank is later than all ranks so far. The first two ranks need no new log entry:
@@ -236,6 +238,7 @@ internal sealed partial class DeferredTasks(
             _followers[predecessorName].Add(index);
     }
 
+    /// <summary>What a dry run has written counts as used, and an import may exceed the limit by SpareBytes.</summary>
     private ApiError? Reserve(long bytes) => _memory.Add(bytes, target.UncountedBytes - ImportBatch.SpareBytes(budget));
 
     /// <summary>

@@ -15,7 +15,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// </summary>
 internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool isDryRun) : IDisposable
 {
-    /// <summary>The objects of a line that is kept, without their content.</summary>
+    /// <summary>The memory that a kept line takes besides its encoded size.</summary>
     private const int LineBytes = 512;
 
     private readonly OrderCheck _check = state.Tasks.Order.NewCheck();
@@ -25,6 +25,7 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
 
     public IEnumerable<Wording> Warnings => OrderFaults.WarningsOf(_check, state.Guard);
 
+    /// <summary>Remembers the names that a task of the file needs, for <see cref="IsNeeded"/>.</summary>
     public void NoteRead(TaskRecordMessage task) => _neededNames.UnionWith(task.Definition.View.Needs);
 
     /// <summary>Adds a created task to the check that finds the warnings.</summary>
@@ -41,6 +42,7 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
     /// <summary>Keeps a finished task that a later line may need. Returns the error if there is no memory.</summary>
     public ApiError? Keep(LineContent content, long line)
     {
+        // The negative second argument lets an import exceed the limit of task memory by that much.
         var error = _memory.Add(LineBytes + content.Item!.CalculateSize(), -ImportBatch.SpareBytes(budget));
         if (error is not null)
             return error;

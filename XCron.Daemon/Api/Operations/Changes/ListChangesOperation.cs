@@ -68,7 +68,7 @@ internal sealed class ListChangesOperation(StateAccess state)
         var hasMore = false;
 
         // The name or prefix that the query is about, and the former names of its task.
-        var names = new HashSet<string> { NameOf(request, task) };
+        var names = new HashSet<string> { NameOrPrefixOf(request, task) };
         var mayHaveHiddenMatch = false;
         var hasCreate = false;
         foreach (var found in Search(entries, request, taskId))
@@ -79,6 +79,7 @@ internal sealed class ListChangesOperation(StateAccess state)
                 continue;
             }
 
+            // An entry that is not later than the task's create is taken to be that create.
             hasCreate |= entry.TimeMs <= task?.CreateTimeMs;
             if (request.Key != default && entry.FormerName.Length > 0)
                 names.Add(entry.FormerName);
@@ -90,12 +91,13 @@ internal sealed class ListChangesOperation(StateAccess state)
             lastOrder = entry.Order;
         }
 
-        // The result is complete if the journal has dropped nothing since fromMs. Nothing can have happened to a task
-        // before its create, so for a query by id, fromMs is just after the create. The exception is a periodic task
-        // whose create is not in the result, although no filter or page has cut it off. The journal may then have
-        // dropped the create itself, so earlier gaps count too.
+        // If the create of a periodic task is missing, although no filter or page has cut it off, the journal may have
+        // dropped it.
         var isWholeResult = !hasMore && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
         var lacksCreate = isWholeResult && !hasCreate && IsPeriodic(task);
+
+        // The result is complete if the journal has dropped nothing since fromMs. A query by id can ignore the gaps up
+        // to the create, unless the create itself is missing: nothing can have happened to the task before it.
         var afterCreateMs = task is not null && request.Key.Name is null && !lacksCreate ? task.CreateTimeMs + 1 : 0;
         var fromMs = Math.Max(request.SinceMs, afterCreateMs);
         return new JournalResponse
@@ -188,7 +190,7 @@ internal sealed class ListChangesOperation(StateAccess state)
     /// <summary>
     /// Returns the prefix of all names that the query is about. For a team, that is at least its own prefix.
     /// </summary>
-    private string NameOf(Query query, TaskRecord? task)
+    private string NameOrPrefixOf(Query query, TaskRecord? task)
     {
         var name = query.Key.Name ?? (task is null ? query.Prefix : task.Definition.Name);
         return state.Guard is { Prefix: var own } && !own.Covers(name) ? own.Text : name;

@@ -31,6 +31,10 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     public IEnumerable<Finding> FindFailed() => Find(Undone.Failed).Select(OfFailed);
 
+    /// <summary>
+    /// An <see cref="UndoneFamily"/> is one of four things: a family, several families that a pattern joins (Match), a
+    /// single periodic task, or the rest, which has no name.
+    /// </summary>
     private static Finding Of(string kind, UndoneFamily family) => new()
     {
         Kind = kind,
@@ -56,15 +60,18 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         OnlyAlerting = OnlyAlerting,
     });
 
-    /// <summary>Before they are late, retries are worth a notice only if xcron holds them back.</summary>
+    /// <summary>
+    /// Before they are late, retries are worth a notice only if xcron holds them back to spare the service. A family
+    /// can be found both as a problem and as a notice. Problems come first, so DistinctBy keeps the problem.
+    /// </summary>
     private IEnumerable<(bool IsProblem, Finding Found)> FindRetrying() =>
         from family in Find(Undone.Retrying).DistinctBy(static family => family.Name)
-        let isSparing = family.AreRetriesHeldBack(state.NowMs)
-        where family.IsProblem || isSparing
+        let areHeldBack = family.AreRetriesHeldBack(state.NowMs)
+        where family.IsProblem || areHeldBack
         let found = Of(FindingKinds.RunsRetrying, family)
         select (family.IsProblem, found with
         {
-            Detail = found.Error, Endpoint = family.Example.Endpoint, Sparing = isSparing,
+            Detail = found.Error, Endpoint = family.Example.Endpoint, Sparing = areHeldBack,
         });
 
     /// <summary>The cause is a late node. A team does not see the problems of nodes, so it gets no cause.</summary>
@@ -85,7 +92,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found with { Detail = Findings.OfQueue, RunningOut = false };
 
         var isByRestore = family.Traits.HasFlag(UndoneTraits.PausedByRestore);
-        var resume = StepOf(OtherActions.ResumeAll, "resume", Undone.Paused, family) ?? ResumeByName(family);
+        var resume = ActionOf(OtherActions.ResumeAll, "resume", Undone.Paused, family) ?? ResumeByName(family);
         return found with
         {
             Detail = isByRestore ? TaskWords.PausedByRestore : null,
@@ -113,7 +120,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         if (family.Tasks.Count == 1 && task is not null)
             return AsTask(found, ExampleRunOf(task, family));
 
-        var dismiss = StepOf(OtherActions.DismissAll, "dismiss", Undone.Expired, family);
+        var dismiss = ActionOf(OtherActions.DismissAll, "dismiss", Undone.Expired, family);
         return found with { Actions = dismiss is null ? null : [dismiss] };
     }
 
@@ -157,7 +164,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return null;
 
         // If a person must decide first, the action has its filter, but no command to paste.
-        var retry = StepOf(OtherActions.RetryAll, "retry", Undone.Failed, family);
+        var retry = ActionOf(OtherActions.RetryAll, "retry", Undone.Failed, family);
         var needsDecision = family.Traits.HasFlag(UndoneTraits.NeedsDecision);
         return retry is not null && needsDecision ? retry with { Command = null } : retry;
     }
@@ -168,7 +175,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         // Monday's run must not dismiss Tuesday's run with it.
         var isMixed = family.Traits.HasFlag(UndoneTraits.PastDeadline | UndoneTraits.InTime);
         var canDismiss = !isMixed && example is { Repair: not RepairWords.Wait };
-        return canDismiss ? StepOf(OtherActions.DismissAll, "dismiss", Undone.Failed, family) : null;
+        return canDismiss ? ActionOf(OtherActions.DismissAll, "dismiss", Undone.Failed, family) : null;
     }
 
     private TaskTime ExampleRunOf(TaskRecord task, UndoneFamily family) =>
@@ -180,7 +187,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     /// Returns an action for a whole family, or null if it would reach other tasks too. The command includes the team's
     /// prefix, because somebody with a wider key may type the command from a team's alert.
     /// </summary>
-    private NextStep? StepOf(string action, string verb, Undone what, UndoneFamily family) =>
+    private NextStep? ActionOf(string action, string verb, Undone what, UndoneFamily family) =>
         UndoneFilters.Of(what, family) is not { } filter ? null : new()
         {
             Action = action,

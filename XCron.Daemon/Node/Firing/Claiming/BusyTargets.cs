@@ -21,7 +21,7 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
 
     // Since when due runs of this session have waited, by host and queue. The queue is "" for tasks without one.
-    private readonly Dictionary<(uint Host, string Queue), long> _heldSinceMs = [];
+    private readonly Dictionary<(uint Host, string Queue), long> _waitingSinceMs = [];
 
     /// <summary>
     /// Returns the notes that are to be written now, or null. A session that is draining has given up its shards and
@@ -33,8 +33,9 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
             CollectWaits(readyQueues);
 
         List<TargetWait>? notes = null;
-        foreach (var ((host, queue), sinceMs) in _heldSinceMs)
+        foreach (var ((host, queue), sinceMs) in _waitingSinceMs)
         {
+            // A wait needs no note while it is new, or was just noted. A clock that is set back also renews the note.
             var stored = Find(host, queue, sinceMs);
             var notedUntilMs = stored?.UntilMs ?? sinceMs;
             if (Math.Abs(nowMs - notedUntilMs) < _thresholdMs / NotesPerThreshold)
@@ -50,7 +51,10 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     /// <summary>
     /// When an earlier owner would have claimed a task if its target had been free. 0 if no note shows such a wait.
     /// </summary>
-    /// <remarks><paramref name="seenMs"/> is when this owner would have claimed it.</remarks>
+    /// <remarks>
+    /// <paramref name="seenMs"/> is when this owner would have claimed it. For example, that is 9:11, and a note says
+    /// that runs waited from 9:00 to 9:10. A task that was due at 9:05 then gets 9:05.
+    /// </remarks>
     public long HeldSinceMs(TaskRecord task, long seenMs)
     {
         var host = TargetId.OfUrl(task.Definition.Utf8Url).Host;
@@ -64,15 +68,15 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
 
     private void CollectWaits(ReadyQueues readyQueues)
     {
-        _heldSinceMs.Clear();
+        _waitingSinceMs.Clear();
         foreach (var ready in readyQueues.Ring)
         {
             var sinceMs = ready.Window?.HeldSinceMs ?? 0;
-            var isHeld = ready.Due > 0 && sinceMs != 0;
-            if (!isHeld || _heldSinceMs.Count == TargetWaits.MaxWaits)
+            var waitsForTarget = ready.Due > 0 && sinceMs != 0;
+            if (!waitsForTarget || _waitingSinceMs.Count == TargetWaits.MaxWaits)
                 continue;
             var key = (ready.Key.Endpoint.Target.Host, ready.Key.Queue?.Name ?? "");
-            _heldSinceMs[key] = Math.Min(sinceMs, _heldSinceMs.GetValueOrDefault(key, sinceMs));
+            _waitingSinceMs[key] = Math.Min(sinceMs, _waitingSinceMs.GetValueOrDefault(key, sinceMs));
         }
     }
 

@@ -37,6 +37,7 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
     public bool OwesRetries => _othersAhead >= OthersPerRetry;
 
     /// <summary>How many tasks max_per_second allows now. The wait is the time until it allows more.</summary>
+    /// <remarks><paramref name="ownedSince"/> is when this session became the owner of the queue.</remarks>
     public int AllowedByRate(TaskQueue queue, long ownedSince, out int waitMs) =>
         limiter.Ready(queue.Limits.MaxPerSecond, ownedSince, _turns, Due, out waitMs);
 
@@ -58,11 +59,13 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
 
     /// <summary>
     /// How many turns the retries may have now. After 21 turns of other runs, they get 3. If no other run is due, only
-    /// <see cref="RetrySlots"/> limits them. <paramref name="others"/> is the ready queue of the other runs.
+    /// <see cref="RetrySlots"/> limits them. <paramref name="others"/> is the ready queue of the other runs. It
+    /// also exists while they are only about to be due.
     /// </summary>
     public int ShareOfRetries(TaskQueue queue, ReadyQueue? others)
     {
         // Cap the lead of the others. Otherwise, a long time without retries would let retries take all turns later.
+        // The cap is what one retry costs, plus what the queue can start at once: its slots, or one second of its rate.
         var slots = queue.Limits.MaxConcurrent;
         var perSecond = (long)queue.Limits.MaxPerSecond;
         _othersAhead = Math.Min(_othersAhead, OthersPerRetry + (slots > 0 ? slots : perSecond));
@@ -77,7 +80,8 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
     public void BeginTurn(long id, ReadyKind kind)
     {
         _turns++;
-        if (kind.UsesBudget())
+        var isRetry = kind.UsesBudget();
+        if (isRetry)
         {
             _retryTurns++;
             _othersAhead = Math.Max(0, _othersAhead - OthersPerRetry);
@@ -93,7 +97,8 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
     public void EndTurn(long id, ReadyKind kind)
     {
         _turns--;
-        if (kind.UsesBudget())
+        var isRetry = kind.UsesBudget();
+        if (isRetry)
             _retryTurns--;
         if (_timed?.Task != id)
             return;
