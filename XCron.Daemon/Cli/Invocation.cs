@@ -45,9 +45,7 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
         ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable) with
         {
             ApiKey = KeySource.Find(Get(GlobalOptions.KeyFile), shell.Variable, Terminal.Input),
-            Concern = Get(GlobalOptions.Url) is null or [] ? AddressConcern.None
-                : MayMeanCallback ? AddressConcern.MayBeCallback
-                : AddressConcern.Typed,
+            Concern = ConcernOfUrl(),
             Proxy = ConnectionSettings.ReadProxy(Get(GlobalOptions.Proxy), shell.Variable),
             User = ConnectionSettings.ReadUser(shell.Variable),
             Note = Get(GlobalOptions.Note),
@@ -64,7 +62,10 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
 
     /// <summary>From now on, times are shown in a task's zone.</summary>
     /// <param name="zone">The zone of the first task of the chain.</param>
-    /// <param name="hasReadDate">If true, a note names the zone when this machine has another offset.</param>
+    /// <param name="hasReadDate">
+    /// Whether the command has read a date of the user in that zone. If so, a note names the zone, unless this machine
+    /// has the same offset.
+    /// </param>
     public void ShowTimesIn(Zone zone, bool hasReadDate = true)
     {
         var now = Times.Now;
@@ -125,4 +126,11 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     public Invocation With(ParseResult others) => new(others, shell, interrupt);
 
     public void Dispose() => _api?.Dispose();
+
+    private AddressConcern ConcernOfUrl()
+    {
+        if (Get(GlobalOptions.Url) is null or [])
+            return AddressConcern.None;
+        return MayMeanCallback ? AddressConcern.MayBeCallback : AddressConcern.Typed;
+    }
 }

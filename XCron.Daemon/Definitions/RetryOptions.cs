@@ -4,6 +4,7 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Definitions;
 
 /// <summary>A task either counts its attempts or has retry.for. It stores only the fields of one of the two.</summary>
+/// <remarks>Has asks what the request gives. IsSet asks what the task stores, also from before an update.</remarks>
 internal static class RetryOptions
 {
     private static readonly NumberField[] Counting =
@@ -35,12 +36,14 @@ internal static class RetryOptions
         else if (defaultForMs != 0 && task.IsOneShot && TakesDefault(in task))
             task.Set(TaskFields.RetryFor, defaultForMs);
 
+        // A task that counts its attempts stores all three fields. Those without a value get their defaults.
         var hasRetryFor = task.IsSet(TaskFields.RetryFor);
         foreach (var field in Counting)
             task.Set(field, hasRetryFor ? 0 : field.Of(in task));
         return CompleteBackoff(ref task);
     }
 
+    /// <summary>Whether a create gives no field of retry, or an update has "retry": null.</summary>
     private static bool TakesDefault(in TaskDraft task) =>
         task.IsUpdate ? task.IsReset(TaskFields.Retry) : !AreGiven(in task);
 

@@ -61,18 +61,20 @@ internal sealed class TestCalls(
         return TestOf(await firing.SendTestAsync(id, definition, nowMs, aborted), started);
     }
 
+    /// <summary>Lets one member send the test callback. That can be this node.</summary>
     private async Task<CallbackTest> AskAsync(Member member, TaskDefinition definition, CancellationToken aborted)
     {
         if (member.Id == raft.Self)
             return await CallAsync(definition, NextId(), aborted);
 
         var started = time.GetTimestamp();
-        var limit = TimeSpan.FromMilliseconds(definition.TimeoutMs);
-        using var late = new CancellationTokenSource(limit + (2 * peer.ConnectTimeout), time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, aborted);
+        var callbackLimit = TimeSpan.FromMilliseconds(definition.TimeoutMs);
+        using var timeout = new CancellationTokenSource(callbackLimit + (2 * peer.ConnectTimeout), time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, aborted);
         var request = new TestRequest
         {
             SharedSecret = peer.Secrets.Presented,
+            // The sender adds this header by itself, but a node of an older release does not.
             Definition = TestMark.AddTo(definition).ToByteString(),
             TaskId = NextId().Value,
         };

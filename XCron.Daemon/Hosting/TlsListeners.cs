@@ -72,8 +72,9 @@ internal static class TlsListeners
     }
 
     /// <summary>
-    /// Tells a caller without TLS that it needs TLS. It loses that reason if it arrives before its first call, or if
-    /// this side closes first. So this waits for the call, responds, and reads until the caller closes.
+    /// Tells a caller without TLS that it needs TLS. The caller would lose the reason if the refusal arrived before it
+    /// has made its first call, or if this side closed first. So this waits for the call, responds, and reads until the
+    /// caller closes.
     /// </summary>
     private static async Task RefuseAsync(IDuplexPipe caller, CancellationToken limit)
     {

@@ -214,6 +214,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         Add("title", task.Text("title") is { } title ? TomlText.Text(title) : null);
         Add("format", TomlText.Text(task.Format));
         Add("paused", isPaused ? "true" : null);
+
+        // The fields of the callback come last, because false sorts before true.
         var fields =
             from option in task.Options
             where option.Key is not ("name" or "title" or "set")
@@ -227,13 +229,21 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             {
                 ["callback", "headers", var header] => Header(header, value.GetString()!, name),
                 ["start_at" or "end_at"] => TomlText.Time(value, cli.Times),
-                ["callback", "expect"] when value.ValueKind == JsonValueKind.String => TomlText.Text(
-                    ApplyFile.IsEmbeddedJson(path, value.GetString()!) ? value.GetRawText() : value.GetString()!),
+                ["callback", "expect"] when value.ValueKind == JsonValueKind.String => ExpectedText(path, value),
                 _ => ApplyFile.IsBody(path) ? TomlText.Body(value) : TomlText.Value(value),
             });
         }
     }
 
+    /// <summary>
+    /// Apply reads a string in expect as JSON if it begins with a brace or a quote. So an expected text that begins
+    /// like that is written as a JSON string, with its quotes.
+    /// </summary>
+    private static string ExpectedText(string path, JsonElement value) =>
+        TomlText.Text(ApplyFile.IsEmbeddedJson(path, value.GetString()!) ? value.GetRawText() : value.GetString()!);
+
+    /// <summary>Returns the value of a header as TOML, or a variable such as "${HEADER_X_TOKEN}".</summary>
+    /// <param name="header">The name of the header as a key of TOML, which can be in quotes.</param>
     private string Header(string header, string value, string task)
     {
         var isHidden = value == TaskWords.Masked;
@@ -242,10 +252,10 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
 
         // The node hides the values that the API key may not read. Two hidden values may differ, so each task gets its
         // own variable. The line break keeps the task's name apart from any real value.
-        var key = (header.ToUpperInvariant(), isHidden ? $"\n{task}" : value);
+        var key = (Header: header.ToUpperInvariant(), Value: isHidden ? $"\n{task}" : value);
         if (!_variables.TryGetValue(key, out var variable))
         {
-            var letters = key.Item1.Trim('"').Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : '_');
+            var letters = key.Header.Trim('"').Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : '_');
             var stem = $"HEADER_{string.Concat(letters)}";
             var name = stem;
             for (var number = 2; !_variableNames.Add(name); number++)

@@ -90,10 +90,12 @@ internal static class CompletionCommand
         var parsed = CommandTree.Parse(before is ["help", ..] ? before[1..] : before);
         var command = parsed.CommandResult.Command;
         var options = command.Options.Union(GlobalOptions.All).ToList();
-        if (before is [.., var previous] && options.Find(option => option.Name == previous) is { } taking
-            && taking.ValueType != typeof(bool))
+
+        // The last word is the value of an option, as in "xcron preview --day-off sk".
+        if (before is [.., var previous] && options.Find(option => option.Name == previous) is { } previousOption
+            && previousOption.ValueType != typeof(bool))
         {
-            return taking.GetCompletions(CompletionContext.Empty).Select(item => item.Label);
+            return previousOption.GetCompletions(CompletionContext.Empty).Select(item => item.Label);
         }
 
         if (last.StartsWith('-'))
@@ -101,10 +103,10 @@ internal static class CompletionCommand
         if (command.Arguments is not [{ Name: TaskLookup.ArgumentName or NodeCommand.ArgumentName } argument])
             return command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
 
-        // The words before it may have a --url.
-        using var typed = cli.With(parsed);
+        // The last word names a task or a node. The words before it may have a --url, which says whom to ask.
+        using var typedCli = cli.With(parsed);
         return argument.Name == NodeCommand.ArgumentName
-            ? await NodeCommand.HostsAsync(typed, NamesTimeout)
-            : await typed.Api.NamesAsync("name_prefix", last, NamesTimeout);
+            ? await NodeCommand.HostsAsync(typedCli, NamesTimeout)
+            : await typedCli.Api.NamesAsync("name_prefix", last, NamesTimeout);
     }
 }

@@ -60,11 +60,13 @@ internal static class PreviewCommand
         var table = new Table(preview.Timezone, new("LOCAL TIME", IsOptional: true), "FROM NOW");
         var times = preview.Times.Zip(
             preview.LocalTimes,
-            (time, text) => (Time: time, There: DateTimeOffset.Parse(text, CultureInfo.InvariantCulture)
+            (time, text) => (Time: time, InScheduleZone: DateTimeOffset.Parse(text, CultureInfo.InvariantCulture)
                 .ToString(WithWeekday, CultureInfo.InvariantCulture))).ToList();
-        var isElsewhere = times.Exists(each => each.There != cli.Times.Format(each.Time, WithWeekday));
-        foreach (var (time, there) in times)
-            table.Add(there, isElsewhere ? cli.Times.Exact(time) : null, cli.Times.Relative(time));
+
+        // The local time is shown only if this machine's zone differs from that of the schedule.
+        var showsLocal = times.Exists(each => each.InScheduleZone != cli.Times.Format(each.Time, WithWeekday));
+        foreach (var (time, inScheduleZone) in times)
+            table.Add(inScheduleZone, showsLocal ? cli.Times.Exact(time) : null, cli.Times.Relative(time));
         table.WriteTo(cli.Terminal);
 
         var daysOff = (preview.DaysOff ?? []).Select(day => Words.Join(" to ", day.Date, day.MovedTo));

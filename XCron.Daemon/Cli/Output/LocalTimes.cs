@@ -54,11 +54,14 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
     public string Full(Moment moment) => $"{WithOffset(moment)} ({Relative(moment)})";
 
     /// <summary>For tables: "08:00:00" today, "Dec 24 08:00" within half a year, and otherwise "2027-12-24".</summary>
-    public string Short(Moment moment) => Format(
-        moment,
-        Local(moment).Date == Local(Now).Date ? "HH:mm:ss"
-        : (Local(moment) - Local(Now)).Duration().TotalDays < 183 ? "MMM dd HH:mm"
-        : "yyyy-MM-dd");
+    public string Short(Moment moment)
+    {
+        if (Local(moment).Date == Local(Now).Date)
+            return Format(moment, "HH:mm:ss");
+
+        var isWithinHalfYear = (Local(moment) - Local(Now)).Duration().TotalDays < 183;
+        return Format(moment, isWithinHalfYear ? "MMM dd HH:mm" : "yyyy-MM-dd");
+    }
 
     /// <summary>Such as "in 3h 5m" or "12s ago".</summary>
     public string Relative(Moment moment) => ((moment.UnixMs - Now.UnixMs) / 1000) switch

@@ -11,6 +11,7 @@ internal static class SettingWarnings
 {
     public static void Log(XCronOptions options, ILogger logger)
     {
+        // A slip is a likely mistake in a variable of the environment: it empties a value of the file, or has quotes.
         foreach (var key in Settings.All)
         {
             if (options.SlipOf(key) == Slip.Empty)
@@ -22,6 +23,8 @@ internal static class SettingWarnings
         if (options.Get(Settings.SharedSecretFile) is [_, ..] file && options.SharedSecrets.Count == 0)
             logger.SecretFileIsEmpty(file);
         LogOpenPorts(options, logger);
+
+        // A container may have the rules of another zone mounted over its file of UTC.
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
             logger.UtcFileReplaced(mounted);
         if (SlotWarnings.OfSettings(options.Slots) is { } unreachable)
@@ -80,7 +83,8 @@ internal static class SettingWarnings
         if (!options.IsApiGuarded)
             logger.ApiIsExposed(options.Get(Settings.HttpPort), bind, clients);
 
-        // The API keys close the peer port only while the node is the only member.
+        // A guarded peer port has a shared secret or TLS. A locked one has neither, but the API keys close it while the
+        // node is the only member.
         var isClosedByKeys = options.IsPeerPortLocked && !options.IsMeantForMany;
         if (!options.IsPeerPortGuarded && !isClosedByKeys)
             logger.PeersAreOpen(options.Get(Settings.PeerPort), bind);

@@ -63,8 +63,10 @@ internal sealed class Heartbeat(
         if (!canWrite)
             return;
 
-        var answer = await send(new Notice(new Uri(_url), default, "heartbeat"), stopping);
+        var answer = await send(new Notice(new Uri(_url), Body: default, Id: "heartbeat"), stopping);
         _last = (start, answer.IsOk ? Interval : AgainAfter);
+
+        // The node is stopping and has aborted the request, which says nothing about the URL.
         if (answer.IsCutOff)
             return;
 
@@ -74,7 +76,7 @@ internal sealed class Heartbeat(
             logger.HeartbeatFailed(error);
         _isFailing = !answer.IsOk;
 
-        // Only a failure, which passes the turn on, and the first success after it are written to the log.
+        // Only a failure, which passes the turn on, and the first success after it are written to the Raft log.
         if (tasks.Version.Has(Rule.AlertsTakeTurns)
             && (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null))
         {

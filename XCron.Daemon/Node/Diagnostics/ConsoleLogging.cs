@@ -19,19 +19,19 @@ internal static class ConsoleLogging
         logging.SetMinimumLevel(level);
         logging.AddFilter(DaemonTrace.AuditCategory, LogLevel.Information);
 
-        // They quote the query of each request, and a header that is malformed. Both can have a secret.
-        logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", Higher(level));
-        logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.BadRequests", Higher(level));
+        // Below Warning, these two categories quote queries and malformed headers, which can have secrets.
+        logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", AtLeastWarning(level));
+        logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.BadRequests", AtLeastWarning(level));
         if (level > LogLevel.Debug)
         {
-            logging.AddFilter("Microsoft", Higher(level));
-            logging.AddFilter("System", Higher(level));
-            logging.AddFilter("Grpc", Higher(level));
+            logging.AddFilter("Microsoft", AtLeastWarning(level));
+            logging.AddFilter("System", AtLeastWarning(level));
+            logging.AddFilter("Grpc", AtLeastWarning(level));
 
-            // Anyone who can reach peer_port could fill the log with its complaints, some of them critical.
+            // Anyone who can reach peer_port could fill the log with complaints about HTTP/2, some of them critical.
             logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.Http2", LogLevel.None);
 
-            // It logs why the web server cannot start, with a stack trace. The daemon logs the same in one line.
+            // The host logs why the web server cannot start, with a stack trace. The daemon logs the same in one line.
             logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         }
 
@@ -60,7 +60,7 @@ internal static class ConsoleLogging
             static console => console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite);
     }
 
-    private static LogLevel Higher(LogLevel level) => level > LibraryLevel ? level : LibraryLevel;
+    private static LogLevel AtLeastWarning(LogLevel level) => level > LibraryLevel ? level : LibraryLevel;
 }
 
 /// <summary>

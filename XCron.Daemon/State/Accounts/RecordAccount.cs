@@ -52,7 +52,7 @@ internal class RecordAccount(TaskRecord task)
             Consider(ledger.Debts.FirstOrDefault(static debt => debt.State != DebtState.Dismissed).ScheduledMs);
 
             // An open run of the schedule is unsettled even without a debt. It has none if it began before the task was
-            // watched.
+            // watched. A run with any mark is left out, such as a dismissed one or the run of a backfill.
             foreach (var run in task.Runs)
             {
                 if (run is { IsByHand: false, Marks: RunMarks.None })

@@ -28,6 +28,7 @@ internal static class FailureRules
             };
         }
 
+        // A task that finishes with an open failure has failed, even if the run that ended last has succeeded.
         return after is { Phase: TaskPhase.Completed, HasFailed: true }
             ? after with { Phase = TaskPhase.Failed }
             : after;

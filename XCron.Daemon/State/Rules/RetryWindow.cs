@@ -109,7 +109,10 @@ internal static class RetryWindow
         return null;
     }
 
-    /// <summary>Fails a run whose window has ended. Returns null if the claim is not granted.</summary>
+    /// <summary>
+    /// Applies the claim EndRetries, which fails a run whose window has ended. Returns null if it is not granted. A
+    /// claim with the sequence 0 is about the run that was claimed last, or about the due time if no run is open.
+    /// </summary>
     public static TaskRecord? End(
         TaskRecord task, ClaimRun claim, Ownership owners, long nowMs, ClusterVersion version)
     {
@@ -126,7 +129,8 @@ internal static class RetryWindow
         if (!needsAttempt || !task.RetriesForTime || LastStartMs(task, run, version) >= nowMs)
             return null;
 
-        // A worker may have the job. Its report or its silence ends the run.
+        // A worker may have the job, so only its report or its silence ends the run. The job must not be sent again:
+        // an accepted run loses its retry time, and a run that was claimed or given back now counts as accepted.
         if (run.MayBeAtWork)
             return run.IsWithWorker ? task.WithRun(run with { RetryAtMs = 0 }) : JobRules.Accept(task, run, nowMs);
         return RunEnding.End(task, FailureOf(run, nowMs), claim.ExpireAtMs);

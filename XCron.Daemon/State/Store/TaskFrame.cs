@@ -139,6 +139,7 @@ internal readonly ref struct TaskFrame
 
     /// <summary>
     /// Whether this is a new task, encoded as this version does it. All others must be checked by a strict parser.
+    /// The lengths are compared, because a frame is longer if it has a field twice, for example.
     /// </summary>
     public bool IsCanonicalNew =>
         IsNew && Phase is >= TaskPhase.Scheduled and <= TaskPhase.Expired && NextDelayMs is >= 0 and <= int.MaxValue
@@ -175,7 +176,7 @@ internal readonly ref struct TaskFrame
         }
     }
 
-    /// <summary>Reads only the id, which is the first field.</summary>
+    /// <summary>Reads only the id, which is the first field. It follows a tag of one byte.</summary>
     public static TaskId IdOf(ReadOnlySpan<byte> frames)
     {
         var reader = new WireReader(MessageOf(frames)[1..]);
@@ -187,13 +188,18 @@ internal readonly ref struct TaskFrame
 
     public static byte[] ToBytes(TaskRecord record)
     {
+        // With an empty destination, WriteFrame only returns the length.
         var frame = new byte[RecordCodec.WriteFrame(record, [])];
         RecordCodec.WriteFrame(record, frame);
         return frame;
     }
 
-    private static long EarliestRunOf(bool hasRun, long nextDueMs) =>
-        hasRun ? 0 : nextDueMs == 0 ? long.MaxValue : nextDueMs;
+    private static long EarliestRunOf(bool hasRun, long nextDueMs)
+    {
+        if (hasRun)
+            return 0;
+        return nextDueMs == 0 ? long.MaxValue : nextDueMs;
+    }
 
     /// <summary>The length of the message that this version writes for a new task with these fields.</summary>
     private static int SizeOfNew(

@@ -17,6 +17,7 @@ namespace XCron.Daemon.State.Tables;
 /// Nothing about a wait is stored: the next due time just stays where it is. The owner asks before it arms a task, and
 /// the log asks again before it grants the claim. So a stale answer starts nothing, and a crash loses nothing. An owner
 /// remembers the <see cref="Hold"/>, and asks again when <see cref="HoldWatch"/> reports its task.
+/// An <em>open time</em> is one for which later times wait: it is unsettled, or a backfill is working on it.
 /// </remarks>
 /// <param name="state">The tasks to read.</param>
 /// <param name="openSteps">An index that saves the walks along a chain. Without it, the same times are held.</param>
@@ -46,6 +47,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// </summary>
     public Hold? EarlierThan(TaskRecord task, long timeMs)
     {
+        // The index names the step with the oldest open time on each side of the task. Without it, all steps are read.
         var steps = openSteps?.OldestAround(task.Id, timeMs) is { } around
             ? new[] { state.Find(around.Before), task, state.Find(around.After) }.OfType<TaskRecord>()
             : StepsAround(task);
@@ -98,7 +100,8 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         if (!task.IsInOrder || hasNothingToStart || task.Runs.HasAttemptToTakeOver(owner))
             return task.WakeAtMs(owner);
 
-        // A long job that nobody has confirmed is sent again while it is under way.
+        // NextStart starts nothing while a run is under way. But a long job whose request got no response can have a
+        // retry time, at which it is sent again unless its worker reports first.
         var startMs = task.Runs.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task, held).AtMs;
         if (!task.Skips(task.NextDueMs))
             return startMs;

@@ -56,6 +56,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     /// <paramref name="maySend"/> says whether this session may send callbacks now. The seed is for the jitter and the
     /// order of retries. The handler sends the requests, by default to real targets, and is disposed with the pipeline.
     /// <paramref name="start"/> starts background work, by default on the thread pool.
+    /// <paramref name="longestSleepMs"/> limits the sleep of the timing loop, and only a simulation raises it.
     /// </remarks>
     public FiringPipeline(
         ITaskReader tasks,
@@ -153,8 +154,9 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     /// <summary>Whether this session has granted attempts or unrecorded results.</summary>
     public bool IsBusy =>
-        // Granted attempts are either already known here, or part of a replaced state that has not been read yet. The
-        // count is read again at the end, because the attempts of that state may have been added in between.
+        // After the state was replaced, its granted attempts are in OpenAttempts only once the timing loop has read it.
+        // Until then, ReplacedExpected is ahead of ReplacedDone. The loop may finish between the first two checks, so
+        // OpenAttempts is read again.
         _load.OpenAttempts > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _load.OpenAttempts > 0;
 
     /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
@@ -232,6 +234,8 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         if (_stopping.IsCancellationRequested)
             return null;
         var sleepMs = Timing.RunOnce();
+
+        // This lets the dispatcher check its postponed attempts, about once a second.
         Dispatcher.Heartbeat();
         _flood.Report();
         return sleepMs;
@@ -299,6 +303,8 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     public void AttemptGranted(OwnerSession session, TaskRecord record)
     {
         var run = record.Run!;
+
+        // The claims of all sessions count here, because the gaps are the periods in which the cluster claimed nothing.
         _rewind.Gaps.NoteClaim(run.ClaimedMs);
         if (session != _self)
             return;
