@@ -74,8 +74,10 @@ internal static class EnglishWords
         var minutes = outline.Minutes;
         if (minutes is [0])
             return outline.IsEveryHour ? "Every hour, on the hour" : "On the hour";
-        if (minutes[0] == 0 && Sets.StepAround(minutes, 60) is > 0 and var around)
-            return Every(around, "minute");
+
+        // StepAround finds a step that goes on evenly into the next hour: 20 for 0, 20, 40, but none for 0, 25, 50.
+        if (minutes[0] == 0 && Sets.StepAround(minutes, 60) is > 0 and var evenStep)
+            return Every(evenStep, "minute");
 
         var past = $"{(minutes is [1] ? "minute" : "minutes")} past {(outline.IsEveryHour ? "every" : "the")} hour";
         return minutes.Count > 4 && Sets.StepOf(minutes) is > 0 and var step
@@ -87,8 +89,8 @@ internal static class EnglishWords
     {
         var seconds = outline.Seconds;
         var minutes = outline.Minutes;
-        if (minutes[0] == 0 && Sets.StepAround(minutes, 60) is > 0 and var around && seconds is [var second])
-            return $"{Every(around, "minute")} at second {second}";
+        if (minutes[0] == 0 && Sets.StepAround(minutes, 60) is > 0 and var evenStep && seconds is [var second])
+            return $"{Every(evenStep, "minute")} at second {second}";
 
         var step = seconds[0] == 0 ? Sets.StepAround(seconds, 60) : 0;
         if (outline.IsEveryMinute)
@@ -112,6 +114,7 @@ internal static class EnglishWords
     private static string Values(List<int> values, string unit) =>
         $"{unit}{(values.Count == 1 ? "" : "s")} {Numbers(values)}";
 
+    /// <summary>"0, 10 and 15 to 20". Many values with one step above 1 give "1, 3, 5 and so on up to 11".</summary>
     private static string Numbers(List<int> values) => Sets.StepToSay(values) > 0
         ? $"{values[0]}, {values[1]}, {values[2]} and so on up to {values[^1]}"
         : Join(Sets.Runs(values, static value => $"{value}", " to "));
@@ -155,6 +158,8 @@ internal static class EnglishWords
             parts.Add($"every {step} days from the {Ordinal(days[0])} to the {Ordinal(days[^1])}");
         else if (days.Count > 0)
             parts.Add($"on the {Join(Sets.Runs(days, Ordinal, " to "))}");
+
+        // The days that are written with W or L: first those like 15W, then LW and L-2W, and then L and L-2.
         parts.AddRange(Sets.Members(fields.Signs.Nearest).Select(static day =>
             $"on the weekday nearest the {Ordinal(day)}"));
         parts.AddRange(Sets.Members(fields.Signs.NearestBeforeLast).Select(static before => before == 0

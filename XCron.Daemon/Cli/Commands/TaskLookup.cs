@@ -31,7 +31,9 @@ internal static partial class TaskLookup
     public static async Task<(ApiReply<TaskResponse> Task, ApiReply<TaskRunResponse>? Run)> FindTaskOrRunAsync(
         this ApiClient api, string text)
     {
-        if (await api.FindByIdAsync(RunId().Match(text).Groups[1].Value) is not { } task)
+        // The id of a run begins with that of its task: "17-42" gives "17". Any other text gives "", which finds none.
+        var taskId = RunId().Match(text).Groups[1].Value;
+        if (await api.FindByIdAsync(taskId) is not { } task)
             return (await api.FindTaskAsync(text), null);
         return (task, await api.FindRunAsync(task.Data.TaskId, text)
             ?? throw new NotFoundException($"{task.Data.Label} has no run {text}, or has forgotten it")
@@ -171,11 +173,13 @@ internal static partial class TaskLookup
 
         if (history.Length > 0)
             return new NotFoundException($"{message} any more. See xcron history {text}") { Rows = history };
+
+        // Suggest the only match of a search, unless it lacks a number of the text: order/17 does not mean order/170.
         if (text.Length is > 0 and <= MaxSearchChars && await api.NamesAsync("q", text) is [var only]
             && Mistakes.HasNumbersOf(text, only))
             return new CommandException(ExitCode.Failed, Mistakes.Ask(message, only));
 
-        // A one-time task with a similar name is most likely that of another customer.
+        // Suggest only periodic tasks (type 1). A one-time task with a similar name is most likely another customer's.
         var names = IsName(text) ? await api.NamesAsync("name_prefix", text[..1], type: "1") : [];
         return new CommandException(ExitCode.Failed, Mistakes.Suggest(message, text, names));
     }

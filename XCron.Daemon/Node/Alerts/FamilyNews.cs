@@ -51,8 +51,8 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 
 /// <summary>
 /// Delays messages to a chat that would only repeat the news of a family, each time for longer. Any other news is sent
-/// as usual, and takes the waiting counts along. Nothing is dropped: the log still says what the address is owed. Not
-/// thread-safe.
+/// as usual, and its message also has the delayed incidents. Nothing is dropped, because the log still says what the
+/// address has not received. Not thread-safe.
 /// </summary>
 internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 {
@@ -68,11 +68,14 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 
     // For each news: when it was last sent, how long it now pauses, and how many incidents were sent in all.
     private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Count)> _sent = [];
+
+    // The timestamp at which Gathers began to delay the current message, or null.
     private long? _gathersSince;
 
     /// <summary>
-    /// Whether a message that is due should wait, because the news of a family in it has only just begun. Otherwise
-    /// the first orders would go with it, and their siblings would follow after a pause. It waits only once.
+    /// Whether a message that is due should wait, because the news of a family in it has only just begun. If 100 orders
+    /// fail within seconds, it would otherwise report the first few, and the rest would follow only after a pause. It
+    /// waits only once, for at most the time within which events become one message (<see cref="Notifier.Together"/>).
     /// </summary>
     public bool Gathers(AlertMessage message)
     {
@@ -100,8 +103,9 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     }
 
     /// <summary>
-    /// For a node that gets the turn: learns the pauses from the messages in the log. The state forgets an incident
-    /// when its end has been reported, so the news of further ends can come one message early.
+    /// Rebuilds the pauses from the messages in the log, when this node becomes the sender for the address. The state
+    /// forgets an incident once its end has been reported. So the pause for ended incidents cannot be rebuilt, and the
+    /// next message about such ends can come early.
     /// </summary>
     public void Recall(AlertState state, ulong address)
     {
@@ -110,7 +114,8 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         var receivedBefore = 0L;
         foreach (var sent in state.Messages.Where(one => one.Address == address && one.Error == ""))
         {
-            // The message had the incidents that began after the previous message, up to its own last event.
+            // All news is numbered. Opened is the number of an incident's beginning, and Told the last one received. So
+            // the message had the incidents that began after the previous message's Told, up to its own.
             var reported = state.Incidents
                 .Where(one => one.Closed == 0 && one.Opened > receivedBefore && one.Opened <= sent.Told);
 

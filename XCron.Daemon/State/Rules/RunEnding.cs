@@ -64,6 +64,8 @@ internal static class RunEnding
         // An earlier attempt may have been sent after all: if an update sets max_attempts to 1, the next claim marks
         // the run as unsent. The row then keeps what the service may have done.
         var after = record.WithEnded(run.Work > Work.NotStarted ? WorkRules.End(run, skipped) : skipped);
+
+        // The history counts a run by hand when it is opened, to keep it out of max_runs. A skip takes that back.
         return after with
         {
             Revision = record.Revision + 1,
@@ -138,7 +140,8 @@ internal static class RunEnding
 
     /// <summary>
     /// Replaces a skipped due time of a task that has no next one. For example, max_runs makes Monday the last time,
-    /// and Monday is skipped. A skip does not count as a run, so the task becomes due on Tuesday.
+    /// and Monday is skipped. A skip does not count as a run, so the task becomes due on Tuesday. This is not the
+    /// make-up that a person asks for. The new due time must be later than <paramref name="afterMs"/>.
     /// </summary>
     public static TaskRecord MakeUp(TaskRecord record, long afterMs, long nextDueMs, long nextDelayMs)
     {
@@ -176,7 +179,10 @@ internal static class RunEnding
         return AfterDelay(record) ?? record with { Phase = phase, ExpireAtMs = expireAtMs };
     }
 
-    /// <summary>The final state of a task whose last due time got no run.</summary>
+    /// <summary>
+    /// The final phase of a task whose last due time got no run. It has expired if it has never run. Otherwise, the
+    /// latest row of its history before that skip decides.
+    /// </summary>
     public static TaskPhase PhaseAfterSkip(TaskRecord before)
     {
         if (before.RunCount == 0)

@@ -9,8 +9,8 @@ namespace XCron.Daemon.State.Tables;
 internal interface ITaskReader : ITaskLookup
 {
     /// <summary>
-    /// The last applied command. All reads include its effects. After a restore, this is outdated until the next
-    /// command is applied.
+    /// The last applied command. All reads include its effects. After a snapshot was loaded, this is outdated until the
+    /// next command is applied.
     /// </summary>
     LogIndex Applied { get; }
 
@@ -24,7 +24,8 @@ internal interface ITaskReader : ITaskLookup
     /// Copies the frames of the next tasks in a shard after an id, in the order of ids, as many as fit. Returns the
     /// number of bytes, or 0 if there are no more tasks. If the next frame does not fit, returns the complement of its
     /// size. To read all tasks, continue after the last id of each call, see <see cref="TaskScan"/>.
-    /// Skips tasks that have no run until the end of the second of <paramref name="dueByMs"/>.
+    /// Skips tasks that are due only after <paramref name="dueByMs"/>. It compares whole seconds, so with 06:00:00.100,
+    /// a task that is due at 06:00:00.900 is still copied.
     /// </summary>
     int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs = long.MaxValue);
 

@@ -85,6 +85,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public StateObservers Observers => observers;
 
+    /// <summary>The latest due time of any swept one-time task with a name. See <see cref="SweptTimes"/>.</summary>
     public long SweptDueMs
     {
         get => Volatile.Read(ref field);
@@ -253,8 +254,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>
-    /// Removes the task if it <see cref="TaskRecord.GivesWay"/>. The time normally comes from the author of the
-    /// command. A create may have no author, so it passes its own time.
+    /// Removes the task if it <see cref="TaskRecord.GivesWay"/>. The state has no clock, so the removal gets the latest
+    /// of three times, any of which can be 0: <paramref name="nowMs"/>, which only a create passes, the time of the
+    /// command's author, and the time at which the task expires.
     /// </summary>
     public void Displace(TaskRecord? kept, long nowMs = 0)
     {
@@ -358,6 +360,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         var after = change.After;
         var ended = change.Ended;
+
+        // Skipped and cancelled runs are left out, so that they do not keep the incident open when the failure ends.
         if (before.HasAnyFailure && Version.Has(Rule.IncidentsIgnoreSkips))
             ended = ended.RemoveAll(static run => run.Status is RunStatus.Skipped or RunStatus.Cancelled);
         if (OrderRules.FindFailure(before, after) is { } failure)

@@ -15,6 +15,9 @@ namespace XCron.Daemon.Api.Operations.Overview;
 internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 {
     private const int MaxListed = 200;
+
+    // The counts and durations cover at most the last hour, and the rate at most the last minute. The spans are shorter
+    // if older attempts are forgotten, but never below a second, because the rate is divided by its span.
     private const long MaxSpanMs = 3_600_000;
     private const long RateSpanMs = 60_000;
     private const long MinSpanMs = 1000;
@@ -29,6 +32,8 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     {
         var (failedAttempts, forgottenUntilMs) = recentRuns.ReadAllAttempts();
         var attempts = AttemptsOf(runs, failedAttempts);
+
+        // For each endpoint, the tasks that wait for a retry, if status counts them as a problem.
         var waiting = recentRuns.FindUndone(new(Undone.Retrying) { IsByEndpoint = true })
             .Where(static one => one is { IsProblem: true, Name: not null })
             .ToDictionary(static one => one.Name!, StringComparer.Ordinal);

@@ -10,11 +10,14 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
-/// Repairs many times: for changeTasks, runFailed, and retryRun with all. Each time is judged just before its command
-/// is written, and the log checks that command again. So a call that ends halfway can be repeated. Use it once.
+/// Repairs a list of scheduled times: for changeTasks, runFailed, and retryRun with all. Each time is judged just
+/// before its command is written, and the log checks that command again. So a call that ends halfway can be repeated.
+/// Use an instance only once.
 /// </summary>
 /// <param name="state">Finds the tasks, and proposes the commands.</param>
-/// <param name="judge">Gives the verdict on a time. The number counts the task's runs that are being opened.</param>
+/// <param name="judge">
+/// Gives the verdict on a time. The number says how many runs of the same task this pass has already decided to open.
+/// </param>
 /// <param name="count">Gets the final verdict on each time, once.</param>
 internal sealed class RepairLoop(
     StateAccess state, Func<RepairCheck, RepairItem, int, RepairVerdict> judge, Action<RepairItem, RepairVerdict> count)
@@ -38,7 +41,7 @@ internal sealed class RepairLoop(
 
     public bool WaitsForRoom { get; init; } = true;
 
-    /// <summary>How many times it has retried or dismissed.</summary>
+    /// <summary>The number of scheduled times that it has retried or dismissed.</summary>
     public int Repaired { get; private set; }
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
@@ -71,7 +74,7 @@ internal sealed class RepairLoop(
             cancellationToken.ThrowIfCancellationRequested();
             if (IsDryRun)
             {
-                Array.ForEach(some, one => End(one.Item, one.Verdict));
+                Array.ForEach(some, one => CountOrWait(one.Item, one.Verdict));
                 continue;
             }
 
@@ -82,7 +85,7 @@ internal sealed class RepairLoop(
             foreach (var ((item, verdict), outcome) in some.Zip(outcomes))
             {
                 if (outcome is ProposeOutcome.Applied applied)
-                    End(item, AsApplied(item, verdict, applied.Result));
+                    CountOrWait(item, AsApplied(item, verdict, applied.Result));
                 else if (failed is not ProposeOutcome.Unknown)
                     failed = outcome;
             }
@@ -114,7 +117,7 @@ internal sealed class RepairLoop(
             var verdict = VerdictOn(item, check, opening);
             if (verdict.Command is null)
             {
-                End(item, verdict);
+                CountOrWait(item, verdict);
                 continue;
             }
 
@@ -140,17 +143,17 @@ internal sealed class RepairLoop(
         if (result.Code != ResultCode.Ok)
             return Refusal(item, result.Code);
 
-        var wasDone = verdict.Outcome == RepairOutcome.Dismisses
+        var wasAlreadyRepaired = verdict.Outcome == RepairOutcome.Dismisses
             ? DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed == 0
             : ChangeResult.Decode(result.Data.Span).Existing;
-        return wasDone ? new(RepairOutcome.Known) : verdict;
+        return wasAlreadyRepaired ? new(RepairOutcome.Known) : verdict;
     }
 
     private RepairVerdict Refusal(RepairItem item, long code) =>
         RepairCheck.RefusedByLog(code) with { Error = state.ErrorOf(code, new TaskKey(item.Task, null)) };
 
     /// <summary>Counts the verdict as final, or lets the time wait for the next poll.</summary>
-    private void End(RepairItem item, RepairVerdict verdict)
+    private void CountOrWait(RepairItem item, RepairVerdict verdict)
     {
         var lacksRoom = verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
         var canWait = WaitsForRoom && (lacksRoom || verdict.Code == ResultCode.Changed) && _waiting.Count < MaxWaiting;

@@ -36,8 +36,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     {
         // A whole second stands for all its milliseconds. The first source with a match decides.
         var lastMs = givenMs % SecondMs == 0 ? givenMs + SecondMs - 1 : givenMs;
-        var stored = account.Task.Settled?.Between(givenMs, lastMs) ?? [];
-        IEnumerable<long>[] sources = [account.Times.Concat(stored), Around(givenMs), TimesOfChain];
+        var settled = account.Task.Settled?.Between(givenMs, lastMs) ?? [];
+        IEnumerable<long>[] sources = [account.Times.Concat(settled), Around(givenMs), TimesOfChain];
         foreach (var times in sources)
         {
             var found = times.Where(timeMs => givenMs <= timeMs && timeMs <= lastMs).Distinct().ToList();
@@ -107,11 +107,12 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             yield break;
 
         // The schedule may have changed since the skip. It fits if it has the row's first time, and as many times as
-        // the row has counted.
+        // the row has counted. Count leaves out the first time, while Missed includes it.
         var fitsRow = due.NextAfter(firstMs - 1) == firstMs && due.Count(firstMs, lastMs) == row.Missed - 1;
         if (!fitsRow)
             yield break;
 
+        // Begin with the oldest of the latest 1,000 times.
         var nextMs = due.OldestKept(firstMs, lastMs, Ledger.MaxDebts);
         for (; nextMs != 0 && nextMs < lastMs; nextMs = due.NextAfter(nextMs))
             yield return nextMs;

@@ -15,9 +15,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Corrects an update that changes the hour of a task in order that runs at most once a day, so that no day gets two
-/// runs or none. The day of the next due time keeps its one run: at the new hour if that is still to come, and
-/// otherwise at the old hour. Nothing is stored for this, because the next due time already says which day is next.
+/// Corrects an update that changes the hour of a task that has in_order and runs at most once a day, so that no day
+/// gets two runs or none. The day of the next due time keeps its one run: at the new hour if that is still to come, and
+/// otherwise at the old hour. The task stores nothing for this, because its next due time says which day is next.
 /// </summary>
 /// <remarks>
 /// On Monday at noon, a task moves from 18:00 to 06:00. Monday still runs at 18:00, and Tuesday at 06:00. If the task
@@ -53,6 +53,9 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         var isNewHour = oldParsed.Schedule.NextAfter(nowMs) != newParsed.Schedule.NextAfter(nowMs);
         if (isNewHour && RefuseDismissed(newParsed.Zone) is { } refusal)
             return refusal;
+
+        // The new due time depends on which day has run last. KeepsDay makes a batch refuse the update if the task uses
+        // another due time before the update is applied.
         update.KeepsDay = isNewHour && state.Version.Has(Rule.KeptDays);
 
         // The three cases: the calendar changes, the task has no calendar, or it keeps its calendar.
@@ -132,10 +135,10 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     /// </summary>
     private ApiError? RefuseDismissed(Zone zone)
     {
-        var ledgers = state.Order.WithFollowers(record).Select(static step => new RecordAccount(step)).ToList();
-        var lastMs = ledgers.SelectMany(static step => step.Debts)
+        var accounts = state.Order.WithFollowers(record).Select(static step => new RecordAccount(step)).ToList();
+        var lastMs = accounts.SelectMany(static step => step.Debts)
             .Where(static debt => debt.State == DebtState.Dismissed).Select(static debt => debt.ScheduledMs)
-            .Concat(ledgers.Select(static step => step.DismissedUntilMs)).Max();
+            .Concat(accounts.Select(static step => step.DismissedUntilMs)).Max();
         return lastMs < record.NextDueMs ? null : new ApiError(
             ApiCode.Conflict,
             ScheduleRefusals.DismissedAtOldHour(DebtCauses.Format(lastMs, zone)),
@@ -149,15 +152,16 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         var newDay = zone.DateOf(update.NextDueMs);
         var terms = after.Definition.Terms;
 
-        // The new hour has passed on that day, so the day keeps the old hour.
+        // The new hour has passed on that day, so the day keeps the old hour. But if the new start_at is after the old
+        // due time, that time must not run.
         if (newDay > day && terms.StartAtMs <= record.NextDueMs)
         {
             update.NextDueMs = record.NextDueMs;
             update.NextDelayMs = record.NextDelayMs;
         }
 
-        // The new hour would give an earlier day a second run. But if the old start_at is in the future, that day has
-        // had no run.
+        // Monday has run at 06:00, and the new hour 18:00 would give it a second run. So the task goes on with Tuesday.
+        // But if the old start_at is still in the future, Monday has had no run, and may get this one.
         if (newDay < day && record.Definition.Terms.StartAtMs <= nowMs)
         {
             (update.NextDueMs, update.NextDelayMs) =
@@ -168,15 +172,18 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     }
 
     /// <summary>
-    /// Continues the calendar's plan at the new hour. The plan notes which due times are used, as times and as marks,
-    /// which count seconds. These notes are widened to whole days: if Monday 06:00 is used, so is all of Monday, and
-    /// Monday 18:00 gets no run.
+    /// Continues the calendar's plan at the new hour. The plan notes which due times are used, as times and as marks.
+    /// These notes are widened to whole days: if Monday 06:00 is used, so is all of Monday, and Monday 18:00 gets no
+    /// run.
     /// </summary>
     private void Replan(UpdateTask update, TaskRecord after, Zone zone)
     {
         var oldTask = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
         var plan = PlanRules.Outdate(oldTask.Plan)!;
         update.Plan = plan;
+
+        // A mark is day * SecondsPerDay + the second of the day. FirstMark is the lowest mark that is to run, so it
+        // moves to the first second of its day. The other three say what is over, so they move to the end of theirs.
         plan.FirstMark -= plan.FirstMark % SecondsPerDay;
         if (plan.StartMs != 0)
             plan.StartMs = zone.EndOf(zone.DateOf(plan.StartMs));

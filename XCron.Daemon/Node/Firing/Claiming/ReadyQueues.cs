@@ -9,6 +9,11 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// All tasks of this session that are due or will soon be, each in its <see cref="ReadyQueue"/>. This opens and closes
 /// the ready queues, and counts their due tasks. Times are those of the wheel. Only for the thread of the timing loop.
 /// </summary>
+/// <remarks>
+/// The tasks are stored in the entries of the timing wheel. A timer of the wheel has the task's id as its key, and a
+/// task in a ready queue has ~id, which is negative. Such an entry is in no list of the wheel, so its field Previous
+/// holds the number of its ready queue.
+/// </remarks>
 internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
 {
     private const int ManyReadyQueues = 1024;
@@ -122,8 +127,7 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
     {
         List<long> keys = [];
 
-        // The wheel shares these entries. Its timers have the id as their key, and tasks in ready queues have ~id,
-        // which is negative.
+        // Only the negative keys are tasks in ready queues.
         entries.Find(key => key < 0 && isRemoved(~key) && ReadyQueueOf(entries.Find(key)).Key.Queue is null, keys);
         foreach (var key in keys)
             Remove(~key);
@@ -206,6 +210,8 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
         var isOfQueueWithLimits = ready.Key.Endpoint == default;
         if (isOfQueueWithLimits)
             QueuedCount += count;
+
+        // Without due tasks, nothing waits for the target any more.
         if (ready.Due == 0)
             ready.Window?.HeldSinceMs = 0;
         if (ready.Due <= 0 || ready.IsInRing)

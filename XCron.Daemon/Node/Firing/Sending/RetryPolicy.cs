@@ -38,12 +38,15 @@ internal sealed class RetryPolicy(Random random)
 
         var failed = new RetryTime.Attempt(startMs, endMs, Math.Min(answer.RetryAfterMs, MaxRetryAfterMs));
         var usualMs = RetryTime.Of(definition, record, run, failed, Chance());
-        var lastMs = LastAttempt.DueAfterMs(record, run, failed);
-        if (lastMs == LastAttempt.None)
+
+        // With retry.for, a run gets a last attempt in the final tenth of that time. None means that it has had that
+        // attempt, or that its time is over.
+        var lastAttemptMs = LastAttempt.DueAfterMs(record, run, failed);
+        if (lastAttemptMs == LastAttempt.None)
             return usualMs;
 
         // No retry is planned later than the last attempt.
-        return usualMs == 0 ? lastMs : Math.Min(usualMs, lastMs);
+        return usualMs == 0 ? lastAttemptMs : Math.Min(usualMs, lastAttemptMs);
     }
 
     /// <summary>
