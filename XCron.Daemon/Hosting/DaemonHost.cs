@@ -43,38 +43,39 @@ internal static class DaemonHost
             grpc.MaxSendMessageSize = GrpcTransportOptions.MaxMessageBytes;
         });
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = StopLimit);
-        builder.Services.AddSingleton(made => new NodeTls(
+        builder.Services.AddSingleton(services => new NodeTls(
             options.Tls.Peer,
             options.Tls.Http,
             options.Tls.Callback,
-            made.GetRequiredService<ILoggerFactory>(),
+            services.GetRequiredService<ILoggerFactory>(),
             TimeProvider.System));
         AddLimit(options.Get(Settings.HttpPort), "http",
             (int)Math.Min(options.MaxHttpConnections, MemoryShares.Connections));
         AddLimit(options.Get(Settings.MonitorPort), "monitor", FileDescriptors.ForMonitor);
         AddLimit(options.Get(Settings.PeerPort), "peer",
             (int)Math.Min(FileDescriptors.ForPeers, MemoryShares.PeerConnections));
-        builder.Services.AddSingleton(made => new ClientPort(
-            made.GetServices<ConnectionLimit>().First(limit => limit.Port == options.Get(Settings.HttpPort)),
+        builder.Services.AddSingleton(services => new ClientPort(
+            services.GetServices<ConnectionLimit>().First(limit => limit.Port == options.Get(Settings.HttpPort)),
             TimeProvider.System));
         builder.Services.AddOptions<SocketTransportOptions>()
             .Configure<ClientPort>(static (sockets, clients) => sockets.CreateBoundListenSocket = clients.Bind);
 
         // By default, the server reads ahead up to 1 MiB per connection, which the API's limits do not cover.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = ReadBufferBytes);
-        builder.Services.AddSingleton<IConnectionListenerFactory>(static made => new BoundedListeners(
+        builder.Services.AddSingleton<IConnectionListenerFactory>(static services => new BoundedListeners(
             new SocketTransportFactory(
-                made.GetRequiredService<IOptions<SocketTransportOptions>>(), made.GetRequiredService<ILoggerFactory>()),
-            made.GetServices<ConnectionLimit>()));
+                services.GetRequiredService<IOptions<SocketTransportOptions>>(),
+                services.GetRequiredService<ILoggerFactory>()),
+            services.GetServices<ConnectionLimit>()));
         builder.WebHost.ConfigureKestrel(kestrel => Listen(kestrel, options, isDamaged));
         return builder.Build();
 
-        void AddLimit(int port, string name, int most) => builder.Services.AddSingleton(made => new ConnectionLimit(
+        void AddLimit(int port, string name, int most) => builder.Services.AddSingleton(services => new ConnectionLimit(
             port,
             name,
             most,
             TimeProvider.System,
-            made.GetRequiredService<ILoggerFactory>().CreateLogger(DaemonTrace.Category)));
+            services.GetRequiredService<ILoggerFactory>().CreateLogger(DaemonTrace.Category)));
     }
 
     /// <summary>
@@ -85,6 +86,8 @@ internal static class DaemonHost
         var api = scheduler.Api;
         var readiness = scheduler.Readiness;
         ConnectionLimit.Map(app, api.RefuseAsync);
+
+        // Requests to monitor_port are all quick, so its limit counts a connection as idle even during a request.
         app.UseWhen(
             context => context.Connection.LocalPort == options.Get(Settings.MonitorPort),
             static monitor => monitor.Use(ConnectionLimit.AsIdleAsync));
@@ -128,6 +131,8 @@ internal static class DaemonHost
         kestrel.Limits.MinRequestBodyDataRate = MinRate;
         kestrel.Limits.MinResponseDataRate = MinRate;
         kestrel.Limits.MaxRequestBodySize = null; // the API has its own limit and names it in the response
+
+        // Only peer_port speaks HTTP/2. The windows say how many bytes a peer may send before this node has read them.
         kestrel.Limits.Http2.MaxStreamsPerConnection = FirstPeerMessage.MaxCalls;
         kestrel.Limits.Http2.InitialConnectionWindowSize = 8 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 4 << 20;

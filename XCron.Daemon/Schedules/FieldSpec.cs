@@ -49,7 +49,9 @@ internal sealed class FieldSpec
 
     public bool IsDayOfWeek { get; private init; }
 
-    /// <summary>The last value for "N/s". For weekdays, this is Saturday, because 7 is the same as 0.</summary>
+    /// <summary>
+    /// Where a step without a range, such as "5/15", ends. For weekdays, this is Saturday, because 7 is the same as 0.
+    /// </summary>
     public int LastDistinct => this == DayOfWeek ? 6 : High;
 
     /// <summary>The allowed values as text for messages.</summary>
@@ -68,6 +70,7 @@ internal static class BackwardRange
 
     /// <summary>
     /// Returns the intended values in valid crontab syntax: one range up to the highest value, and one from the lowest.
+    /// The hours 22-2 become "22-23,0-2". With a step, the values are listed: 22-2/2 becomes "22,0,2".
     /// </summary>
     public static string Forward(FieldSpec spec, int first, int last, int step)
     {
@@ -76,6 +79,8 @@ internal static class BackwardRange
             return Part(first, 7);
         if (spec == FieldSpec.DayOfWeek && first == 7)
             return step == 1 ? Part(0, last) : Show(0, last, step);
+
+        // Years do not wrap around, so the two ends were only swapped.
         if (spec == FieldSpec.Year)
             return Show(last, first, step);
         if (step == 1)

@@ -5,10 +5,13 @@ namespace XCron.Daemon.Schedules;
 
 /// <summary>
 /// A time zone by name, whose rules change when its file does. They come from the first of these that exists: the
-/// machine's file of this name, its file of the zone's current name, and the built-in database. Thread-safe, but only
-/// one thread may reload. UTC and the other zones whose name is their offset never read a file: in a container,
-/// /etc/localtime is a link to Etc/UTC, so mounting the host's /etc/localtime replaces that file.
+/// machine's file of this name, its file of the zone's current name (Asia/Kolkata for Asia/Calcutta), and the built-in
+/// database. Thread-safe, but only one thread may reload.
 /// </summary>
+/// <remarks>
+/// UTC and the other zones whose name is their offset never take their rules from a file, because it may be wrong. In a
+/// container, /etc/localtime is a link to Etc/UTC, so mounting the host's /etc/localtime replaces the file of UTC.
+/// </remarks>
 internal sealed partial class Zone
 {
     // Real files have less than 4 KiB.
@@ -68,11 +71,13 @@ internal sealed partial class Zone
     /// But a container can have the host's rules, such as Berlin's, mounted over its file of UTC. The result is then
     /// the zone with those rules, or null if no known zone has them.
     /// </summary>
-    public string? NameOnMachine() =>
-        FixedOffsetOf(Timezone) is { } offset && Load(Timezone, _directory) is var (_, rules)
-        && BuiltInZones.PresentWeeks.Any(time => rules.OffsetAt(time) != offset)
-            ? BuiltInZones.NameOf(rules)
-            : Timezone;
+    public string? NameOnMachine()
+    {
+        if (FixedOffsetOf(Timezone) is not { } offset || Load(Timezone, _directory) is not var (_, rules))
+            return Timezone;
+        var isFileOfOtherZone = BuiltInZones.PresentWeeks.Any(time => rules.OffsetAt(time) != offset);
+        return isFileOfOtherZone ? BuiltInZones.NameOf(rules) : Timezone;
+    }
 
     /// <inheritdoc cref="ZoneClock.FirstReached"/>
     public long FirstReached(long wallSeconds) => Clock.FirstReached(wallSeconds);

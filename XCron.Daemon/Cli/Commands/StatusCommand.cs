@@ -30,6 +30,8 @@ internal static class StatusCommand
             cli.Terminal.Json(JsonOf(health, problems, notices).ToJsonString());
         else
             await ShowAsync(cli, health, problems, notices);
+
+        // The leader can be lost between the two reads above, so both are asked whether there is one.
         return problems switch
         {
             [] => ExitCode.Ok,
@@ -73,10 +75,13 @@ internal static class StatusCommand
         if (found.CausedBy is not null)
             return [(" ", Styled.Dim($"so: {lines[0]}"))];
 
-        // A node of 0.5 sends one sentence with a full stop, which already says since when. Later ones begin with a
-        // title.
-        var hasTime = found.Kind == FindingKinds.Outage || lines[0].EndsWith('.');
-        var since = found.Since is { } began && !hasTime ? $", since {cli.Times.Short(began)}" : "";
+        // A node of 0.5 sends one sentence with a full stop, which already says since when. Later nodes begin with a
+        // title, which gets the time here, except for an outage.
+        var needsTime = found.Kind != FindingKinds.Outage && !lines[0].EndsWith('.');
+        var since = found.Since is { } began && needsTime ? $", since {cli.Times.Short(began)}" : "";
+
+        // Below the first line come the explanation, the next command, and the other commands. Null is no line.
+        // The brief form has only the next command, or the explanation if there is no such command.
         string?[] rest =
         [
             isBrief && found.Next?.Command is not null ? null : ResponseValue.OrNull(string.Join(' ', lines[1..])),

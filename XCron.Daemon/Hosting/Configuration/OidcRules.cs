@@ -12,6 +12,7 @@ internal static class OidcRules
 
     private const int MaxRoles = 255;
 
+    /// <summary>What each item of the list of roles must be, as a refusal words it.</summary>
     private const string Entry = "a table with role (read, operate, write or admin), with either group or sub, and "
         + "maybe with prefix, such as { role = \"operate\", group = \"on-call\", prefix = \"pay/\" }";
 
@@ -47,7 +48,10 @@ internal static class OidcRules
                    + "empty; issuer, audience and roles must all be given.";
     }
 
-    /// <summary>A variable or an option has the list as it would stand in the file.</summary>
+    /// <summary>
+    /// The file gives a list. An environment variable or an option gives that list as text, such as
+    /// <c>[{ role = "read", group = "dev" }]</c>, which is first parsed as TOML.
+    /// </summary>
     private static Reading<IReadOnlyList<RoleRule>> ReadRoles(RawValue raw)
     {
         if (raw.Text is [_, ..] text && TomlSettings.Read("", $"list = {text}", new Dictionary<string, string>())
@@ -66,13 +70,17 @@ internal static class OidcRules
         if (item.Fields is not { } fields
             || !fields.All(static one => Fields.Contains(one.Key) && one.Value.Text is [_, ..]))
             return null;
-        NamePrefix? prefix = null;
         var group = Text("group");
         var subject = Text("sub");
-        return ApiRoles.Parse(Text("role")) is { } role && (group is null) != (subject is null)
-            && (Text("prefix") is not { } names || NamePrefix.TryParse(names, out prefix))
-            ? new RoleRule(role, group, subject, prefix)
-            : null;
+        if (ApiRoles.Parse(Text("role")) is not { } role)
+            return null;
+        var hasEitherGroupOrSubject = (group is null) != (subject is null);
+        if (!hasEitherGroupOrSubject)
+            return null;
+        NamePrefix? prefix = null;
+        if (Text("prefix") is { } prefixText && !NamePrefix.TryParse(prefixText, out prefix))
+            return null;
+        return new RoleRule(role, group, subject, prefix);
 
         string? Text(string name) => fields.GetValueOrDefault(name)?.Text;
     }

@@ -32,7 +32,7 @@ internal sealed class NodeDetector(
     // The limits for the end of an incident are different from those for its beginning. Otherwise, a value near the
     // limit would cause a message every minute.
     private const double SpaceAgain = 0.12;
-    private const int OnTimeShare = 2;
+    private const int OnTimeDivisor = 2;
 
     private readonly long _origin = time.GetTimestamp();
     private readonly LongestWait _longestWait = new();
@@ -41,6 +41,8 @@ internal sealed class NodeDetector(
 
     // Since when this node has followed the log without a break, counted from the origin. Null while it does not.
     private TimeSpan? _watchedSince;
+
+    // The timestamp since which the settings of this node have differed from those of the others, or null.
     private long? _oddSince;
 
     /// <summary>Details are stored in English. <c>StoredErrors</c> translates them.</summary>
@@ -78,6 +80,8 @@ internal sealed class NodeDetector(
             // to remove it.
             var isOutdated = reading.Detail == Findings.HoldsLostChanges && tasks.Version.Has(Rule.FindingsAsIncidents)
                 && open.GetValueOrDefault((reading.Kind, reading.Subject))?.Detail != reading.Detail;
+
+            // IsUpToDate is asked again, because it can have changed while the members were read.
             if ((owner == self || owner.Node.Value == reading.Subject) && figures.IsUpToDate)
                 yield return reading with { Replaces = isOutdated };
         }
@@ -143,6 +147,8 @@ internal sealed class NodeDetector(
         _ownership = ownership;
 
         var overdueMs = figures.OldestOverdueMs;
+
+        // Right after a start, runs that an outage has made late can be sent before they are seen as overdue.
         var atStartMs = figures.TakeLateAtStartMs();
         var waitMs = _longestWait.Measure(overdueMs, nowMs);
 
@@ -150,7 +156,8 @@ internal sealed class NodeDetector(
         // the overdue run of a task that was just resumed sends no alert.
         var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
         var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;
-        return Of(own, IncidentKind.RunsLate, begins, ends: late <= options.LateAfter / OnTimeShare, LateDetail(late));
+        var ends = late <= options.LateAfter / OnTimeDivisor;
+        return Of(own, IncidentKind.RunsLate, begins, ends, LateDetail(late));
     }
 
     /// <summary>
@@ -192,13 +199,13 @@ internal sealed class NodeDetector(
             return Of(member, IncidentKind.MemberGone, begins: true, ends: false, Findings.HoldsLostChanges);
 
         // The member is gone after GoneAfter of silence within the last minute. This process may have started later, so
-        // an old last renewal in the log counts too, once it has watched the silence for MinWatched.
+        // an old last renewal in the log counts too, once it has watched the silence for MinWatched without a break.
         silence.NoteSilent(now - member.SilentFor, watchedSince, now);
         var isGone = silence.InWindow(now) >= GoneAfter
             || (silence.LastPiece >= MinWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter);
 
-        // An empty detail means that it is down. It is not if some node reaches it, or if it only keeps dropping out
-        // for a short time.
+        // An empty detail means that the member is down. A silent member is not down if some node reaches it, or if it
+        // only keeps dropping out for a short time.
         var isDown = !member.IsReached && (!silence.IsRepeated || silence.LastPiece >= GoneAfter);
         return Of(member, IncidentKind.MemberGone, isGone, ends: false, isDown ? "" : Findings.NotDown);
     }

@@ -74,12 +74,13 @@ internal static class TelemetryExport
         services.GetRequiredService<MeterProvider>();
     }
 
-    /// <summary>The library never frees the slot of a name, and by default has 2,000 for each metric.</summary>
+    /// <summary>The library never forgets a task's name, and by default has room for 2,000 in each metric.</summary>
     private static MetricStreamConfiguration ByTaskName() => new() { CardinalityLimit = MaxTaskNames };
 
     /// <summary>
     /// Returns the settings of one signal's exporter, or null if the signal is not exported. The library can read the
-    /// variables of single signals only if it exports all three.
+    /// variables of single signals, such as OTEL_EXPORTER_OTLP_TRACES_ENDPOINT, only if it exports all three. So they
+    /// are read here.
     /// </summary>
     private static Action<OtlpExporterOptions>? ExporterOf(string signal, TelemetryVariables variables)
     {
@@ -100,6 +101,7 @@ internal static class TelemetryExport
                 CollectorClient.Open(variables, signal, TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds));
         };
 
+        // The value of the variable that is only for this signal, or null.
         string? Own(string setting) => variables.Own(signal, setting);
     }
 }

@@ -79,13 +79,18 @@ internal static class MissedSuccesses
     private static TaskRecord WithSkippedDebts(TaskRecord follower, OwedTimes owed, HashSet<long> missed, long nowMs)
     {
         var count = missed.Count + (owed.Older?.Count ?? 0);
-        var skip = RunEnding.RowOfSkip(owed.Older?.FirstMs ?? missed.Min(), default, count, nowMs, 0) with
+        var firstMs = owed.Older?.FirstMs ?? missed.Min();
+
+        // The reason only gives the row its error, which is replaced here.
+        var skip = RunEnding.RowOfSkip(firstMs, reason: default, count, nowMs, node: 0) with
         {
             Error = SkipError,
             Work = Work.Unknown,
             Missed = count,
             MissedUntilMs = count > 1 ? missed.Max() : 0,
         };
+
+        // Only the new debts are marked as skipped. Those that the follower already had stay as they are.
         var ledger = DebtRules.AddDebts(follower, owed).Ledger!;
         var debts = ledger.Debts.Select(debt => follower.Ledger!.Find(debt.ScheduledMs) is null
             ? debt with { Status = RunStatus.Skipped, Work = Work.Unknown }
@@ -95,6 +100,8 @@ internal static class MissedSuccesses
         {
             Ledger = ledger with { Debts = [.. debts] },
             MissedCount = follower.MissedCount + count,
+
+            // The new row may have pushed older rows out of the history.
             ForgottenMs = Math.Max(after.ForgottenMs, after.JustForgottenMs),
         };
     }
@@ -129,6 +136,7 @@ internal static class MissedSuccesses
         if (firstMs == 0 || firstMs > untilMs)
             return null;
 
+        // A ledger lists only the newest MaxDebts times. keptMs is the oldest of those.
         var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
         var predecessor = new RecordAccount(steps[0]);
         for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))

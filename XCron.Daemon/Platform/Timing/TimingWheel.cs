@@ -172,16 +172,20 @@ internal sealed class TimingWheel
             return long.MaxValue;
         }
 
-        // The top level is circular, so start at its current slot.
-        var turn = _positionMs >> TopShift;
-        turn += BitOperations.TrailingZeroCount(BitOperations.RotateRight(_occupied[TopLevel], (int)turn));
-        slot = TopSlot(turn);
-        return turn << TopShift;
+        // The top level is circular. slotsSince1970 counts its slots without wrapping around: first up to the position,
+        // and then on to the next occupied slot. The rotation moves the bit of the position's slot to bit 0.
+        var slotsSince1970 = _positionMs >> TopShift;
+        var occupiedFromPosition = BitOperations.RotateRight(_occupied[TopLevel], (int)slotsSince1970);
+        slotsSince1970 += BitOperations.TrailingZeroCount(occupiedFromPosition);
+        slot = TopSlot(slotsSince1970);
+        return slotsSince1970 << TopShift;
     }
 
     /// <summary>Puts an entry that is due at or after the position into its slot.</summary>
     private void Place(int handle, long dueMs)
     {
+        // The highest bit in which the two times differ gives the level, and the due time's digit of that level gives
+        // the slot. In the circular top level, an entry is placed at most 63 slots ahead of the position.
         var level = BitOperations.Log2((ulong)(dueMs ^ _positionMs) | 1) / LevelBits;
         if (level < TopLevel)
             Append(level * SlotsPerLevel + (int)(dueMs >> (level * LevelBits) & (SlotsPerLevel - 1)), handle);
@@ -189,7 +193,8 @@ internal sealed class TimingWheel
             Append(TopSlot(Math.Min(dueMs >> TopShift, (_positionMs >> TopShift) + SlotsPerLevel - 1)), handle);
     }
 
-    private static int TopSlot(long turn) => TopLevel * SlotsPerLevel + (int)(turn & (SlotsPerLevel - 1));
+    private static int TopSlot(long slotsSince1970) =>
+        TopLevel * SlotsPerLevel + (int)(slotsSince1970 & (SlotsPerLevel - 1));
 
     private void Append(int slot, int handle)
     {

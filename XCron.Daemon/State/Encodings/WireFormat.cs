@@ -9,8 +9,8 @@ namespace XCron.Daemon.State.Encodings;
 /// copy the definition twice. All methods throw <see cref="InvalidDataException"/> if the bytes end too early.
 /// </summary>
 /// <remarks>
-/// Every member is inlined or static, so that the reader stays in registers. As calls, they took 40 % of a restart in
-/// "bench scale".
+/// Every member is inlined or static, so that the reader stays in registers. Without inlining, the members took 40 % of
+/// the time of a restart in the benchmark "bench scale".
 /// </remarks>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
@@ -180,6 +180,7 @@ internal ref struct WireWriter(Span<byte> destination)
         WriteVarint((ulong)length);
     }
 
+    /// <summary>Unlike <see cref="WriteText"/>, this writes the field even if the value is empty.</summary>
     public void WriteBytes(int field, ReadOnlySpan<byte> value)
     {
         WriteLength(field, value.Length);

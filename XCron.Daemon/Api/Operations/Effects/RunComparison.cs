@@ -15,6 +15,9 @@ namespace XCron.Daemon.Api.Operations.Effects;
 /// the current day, week, month or year, before and after the change. For example, a daily task has run on Monday at
 /// 02:00, and at noon its time is changed to 23:00. It would then run a second time on Monday.
 /// </summary>
+/// <remarks>
+/// A due time is <i>used</i> if it has had a run or was skipped, and <i>coming</i> if the task has yet to use it.
+/// </remarks>
 /// <param name="task">The task as it is.</param>
 /// <param name="changed">The task as the change leaves it.</param>
 /// <param name="old">The timetable before the change.</param>
@@ -51,7 +54,7 @@ internal sealed class RunComparison(
             return [];
 
         // The runs of the next four years by each schedule. A task with up to 12 runs a year is judged by months, one
-        // with up to 53 by weeks, and so on.
+        // with up to 53 by weeks, and so on. One run more than that is tolerated.
         var before = schedules.Count(old.Schedule);
         var after = schedules.Count(next.Schedule);
         var period = Array.Find(
@@ -77,6 +80,8 @@ internal sealed class RunComparison(
     private bool IsOnlyNewZone()
     {
         const int ComparedRuns = 3;
+
+        // ComingAfter(0) is the task's next due time.
         var timeMs = 0L;
         var isSame = old.Zone.Timezone != next.Zone.Timezone;
         for (var run = 0; run < ComparedRuns && isSame; run++)
@@ -113,6 +118,8 @@ internal sealed class RunComparison(
         var coming = next.CountComing(startMs, endMs);
         var runsWithChange = used.Count + coming;
         var runsWithoutChange = UsedTimes(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
+
+        // All due times that the new schedule has in the period, even those that have passed.
         var usualRuns = next.Schedule.Count(startMs - 1, endMs);
         var when = period.Words(first);
 
@@ -155,7 +162,7 @@ internal sealed class RunComparison(
         var end = period.After(first);
         var endMs = old.Zone.StartOf(end) - 1;
 
-        // All times before the next due time are used. Without a next due time, all times are.
+        // All times before the next due time of the chain's first task are used. If it has none, all times are.
         var usedUntilMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
 
         // In a former zone, the period may have begun earlier or ended later.

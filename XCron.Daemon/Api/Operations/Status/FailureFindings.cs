@@ -25,12 +25,14 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     /// <summary>The list is limited, so the tasks come first whose trouble no other problem explains.</summary>
     public Finding[] FindOutstanding()
     {
-        var late = Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task)).Select(state.AccountOf);
+        var accounts = Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task)).Select(state.AccountOf);
+
+        // The stored total is that of the whole cluster, so the runs of a team are added up here.
         var count =
-            state.Guard is null ? state.Tasks.Debts.Outstanding.Runs : late.Sum(static one => one.OutstandingCount);
+            state.Guard is null ? state.Tasks.Debts.Outstanding.Runs : accounts.Sum(static one => one.OutstandingCount);
         List<Finding> unexplained = [];
         List<Finding> caused = [];
-        foreach (var found in late.Take(TaskFindings.MaxTasks).Select(OfOutstanding).OfType<Finding>())
+        foreach (var found in accounts.Take(TaskFindings.MaxTasks).Select(OfOutstanding).OfType<Finding>())
         {
             var list = found.CausedBy is null ? unexplained : caused;
             list.Add(found);
@@ -52,20 +54,20 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
             .ToDictionary(static task => task.Task, static task => task.SinceMs);
         var incidentSinceMs = TaskFindings.FailingIncidents(state).ToDictionary(
             static incident => new TaskId((long)incident.Subject), static incident => incident.BeganMs);
-        TaskRecord[] watched = [.. Find(state.Tasks.Debts.FindWithFailures()).Take(TaskFindings.MaxTasks)];
+        TaskRecord[] watchedWithFailures = [.. Find(state.Tasks.Debts.FindWithFailures()).Take(TaskFindings.MaxTasks)];
 
         // Two kinds of task are failing although their last run has not failed. With in_order, a run that keeps failing
         // is retried and never ends, so only its incident shows it. And a watched task can have an older failed run
         // that is no debt (see HasOlderFailureWithoutDebt).
         TaskRecord[] otherFailing =
         [
-            .. Find(incidentSinceMs.Keys).Concat(watched.Where(HasOlderFailureWithoutDebt))
+            .. Find(incidentSinceMs.Keys).Concat(watchedWithFailures.Where(HasOlderFailureWithoutDebt))
                 .Where(static task => !task.HasFailed).DistinctBy(static task => task.Id),
         ];
         var newestFirst = failingSinceMs.OrderByDescending(static pair => (pair.Value, pair.Key))
             .Select(static pair => pair.Key);
-        var byImportance = watched.Where(static task => task.HasFailed).Concat(otherFailing).Concat(Find(newestFirst))
-            .DistinctBy(static task => task.Id);
+        var byImportance = watchedWithFailures.Where(static task => task.HasFailed).Concat(otherFailing)
+            .Concat(Find(newestFirst)).DistinctBy(static task => task.Id);
 
         // Each cause can explain one task, which then moves to the end. So take enough tasks to fill the list with
         // unexplained ones, and one more.
@@ -125,6 +127,10 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
         });
     }
 
+    /// <summary>
+    /// If another problem waits for a run of this task, or its backfill is at such a run, the failure is listed as a
+    /// consequence of that problem.
+    /// </summary>
     private Finding OfFailing(TaskRecord task, long sinceMs)
     {
         var account = state.AccountOf(task);

@@ -14,7 +14,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <remarks>
 /// The ready queues are served round robin, so none starves. Long ones fill only half of the next command, and leave
 /// the rest to short ones. Retries stay ahead of the served ready queues until they have had their share of their named
-/// queue.
+/// queue. A <i>window</i> is how many runs may be claimed and not yet ended. The retries that wait for one budget have
+/// a ready queue for each number of failures, and these form a <i>group</i> (<see cref="RetryReadyQueues"/>).
 /// </remarks>
 internal sealed class TurnOrder(
     ITaskReader tasks, OwnerSession self, FiringLoad load, FiringOptions options, TimeProvider time)
@@ -59,9 +60,9 @@ internal sealed class TurnOrder(
     {
         if (_queues.TryGetValue(queue.Name, out var known))
             return known;
-        var turns = new QueueTurns(queue.Name, load.LimiterOf(queue.Name), time);
-        _queues.Add(queue.Name, turns);
-        return turns;
+        var queueTurns = new QueueTurns(queue.Name, load.LimiterOf(queue.Name), time);
+        _queues.Add(queue.Name, queueTurns);
+        return queueTurns;
     }
 
     /// <summary>Visits each ready queue of the ring once, until the next command or the memory is full.</summary>
@@ -87,9 +88,9 @@ internal sealed class TurnOrder(
 
             // It may fill the command up to half. Beyond that, it gets only enough to have Few tasks in claims. Of a
             // group of retries, only the front takes turns, for all of them.
-            var share = Math.Max(Few - ready.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
+            var offered = Math.Max(Few - ready.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
             var hasTurn = ready.Due > 0 && (ready.Group is null || ready.Group.Front == ready);
-            var count = hasTurn ? TakeTurns(readyQueues, ready, (int)Math.Clamp(share, 0, fitting), room) : 0;
+            var count = hasTurn ? TakeTurns(readyQueues, ready, (int)Math.Clamp(offered, 0, fitting), room) : 0;
             for (var turn = 0; turn < count; turn++)
                 handOut(ready);
             unclaimed += count;
@@ -116,9 +117,9 @@ internal sealed class TurnOrder(
                 changes.Add(new QueueWait { Queue = queue.Name, Waiting = waiting });
         }
 
-        foreach (var (name, turns) in _queues)
+        foreach (var (name, queueTurns) in _queues)
         {
-            if (turns.ReadyQueueCount == 0 && tasks.Queues.Find(name) is null)
+            if (queueTurns.ReadyQueueCount == 0 && tasks.Queues.Find(name) is null)
                 _queues.Remove(name);
         }
 
@@ -129,10 +130,10 @@ internal sealed class TurnOrder(
     /// <summary>The ready queues have been dropped. Their tasks that are being claimed still return.</summary>
     public void ForgetReadyQueues()
     {
-        foreach (var turns in _queues.Values)
+        foreach (var queueTurns in _queues.Values)
         {
-            turns.Due = 0;
-            turns.ReadyQueueCount = 0;
+            queueTurns.Due = 0;
+            queueTurns.ReadyQueueCount = 0;
         }
     }
 
@@ -141,6 +142,7 @@ internal sealed class TurnOrder(
     /// <summary>Decides the position in the next round of a ready queue that has just got this many turns.</summary>
     private void PutBack(Queue<ReadyQueue> ring, ReadyQueue ready, int turns)
     {
+        // One that goes straight back into the ring comes before those in _gotFew and _gotMany, which Give adds last.
         if (ready.Due == 0)
             ready.IsInRing = false;
         else if (turns == 0 || ready.Key is { Kind: ReadyKind.Retry, Queue.OwesRetries: true })
@@ -152,13 +154,13 @@ internal sealed class TurnOrder(
     }
 
     /// <summary>Returns how many tasks of a ready queue have their turn now, and spends their retry budget.</summary>
-    private int TakeTurns(ReadyQueues readyQueues, ReadyQueue ready, int share, long room)
+    private int TakeTurns(ReadyQueues readyQueues, ReadyQueue ready, int offered, long room)
     {
-        var count = Math.Min(DueOf(ready), share);
+        var count = Math.Min(DueOf(ready), offered);
         if (count < DueOf(ready))
             Wait(PollMs);
-        if (ready.Key.Queue is { } turns)
-            count = Math.Min(count, AllowedByQueue(ready, turns, room));
+        if (ready.Key.Queue is { } queueTurns)
+            count = Math.Min(count, AllowedByQueue(ready, queueTurns, room));
         if (ready.Lane is not { } lane)
             return count;
         return lane.HasRetries
@@ -167,23 +169,23 @@ internal sealed class TurnOrder(
     }
 
     /// <summary>Applies the limits of a named queue: its pause, its rate, its slots, and its share of memory.</summary>
-    private int AllowedByQueue(ReadyQueue ready, QueueTurns turns, long room)
+    private int AllowedByQueue(ReadyQueue ready, QueueTurns queueTurns, long room)
     {
-        if (tasks.Queues.Find(turns.Name) is not { Limits.IsPaused: false } queue)
+        if (tasks.Queues.Find(queueTurns.Name) is not { Limits.IsPaused: false } queue)
             return 0;
         var due = DueOf(ready);
-        var byRate = turns.AllowedByRate(queue, _ownedSince[queue.Shard.Value], out var waitMs);
+        var byRate = queueTurns.AllowedByRate(queue, _ownedSince[queue.Shard.Value], out var waitMs);
         if (byRate < due)
             Wait(waitMs);
         if (!ready.Key.NeedsSlot)
             return byRate;
 
-        var bySlots = turns.FreeSlots(queue, out var areHeldByFormerTasks);
+        var bySlots = queueTurns.FreeSlots(queue, out var areHeldByFormerTasks);
         WaitsForSlots |= bySlots < due;
 
         // No TargetWindow limits a queue, which can have many targets. So it may take only as much memory as it leaves
         // free: with room for 1,000 more runs and 600 of its own under way, it gets 400.
-        var byMemory = (int)Math.Clamp(Math.Max(Few, room) - turns.UnderWay, 0, int.MaxValue);
+        var byMemory = (int)Math.Clamp(Math.Max(Few, room) - queueTurns.UnderWay, 0, int.MaxValue);
         if (byMemory < due || (bySlots < due && areHeldByFormerTasks))
             Wait(PollMs);
         return Math.Min(byRate, Math.Min(bySlots, byMemory));
@@ -194,7 +196,7 @@ internal sealed class TurnOrder(
     {
         if (count == 0)
             return 0;
-        var queue = ready.Key.Queue is { } turns ? tasks.Queues.Find(turns.Name) : null;
+        var queue = ready.Key.Queue is { } queueTurns ? tasks.Queues.Find(queueTurns.Name) : null;
         var window = WindowOfRetries(lane, queue?.Limits.MaxConcurrent ?? 0);
         if (lane.Kind == LaneKind.Retry)
         {
@@ -215,9 +217,9 @@ internal sealed class TurnOrder(
     }
 
     /// <summary>Limits retries to their share of a named queue, so that its other runs go on.</summary>
-    private int AllowedByShare(ReadyQueues readyQueues, QueueTurns turns, TaskQueue queue, int count)
+    private int AllowedByShare(ReadyQueues readyQueues, QueueTurns queueTurns, TaskQueue queue, int count)
     {
-        var share = turns.ShareOfRetries(queue, readyQueues.Find(ReadyKey.OfQueue(turns, needsSlot: true)));
+        var share = queueTurns.ShareOfRetries(queue, readyQueues.Find(ReadyKey.OfQueue(queueTurns, needsSlot: true)));
         if (share >= count)
             return count;
         WaitsForSlots = true;
