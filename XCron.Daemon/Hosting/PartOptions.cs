@@ -107,6 +107,8 @@ internal static class PartOptions
         Sender = new SenderOptions
         {
             MaxKeptConnections = options.Slots.All,
+
+            // A queue can raise the limit of its host, so the sender gets the limit for the largest possible queue.
             MaxPerHost = options.Slots.OfHost(queueSlots: int.MaxValue),
             AllowedNetworks = options.Get(Settings.Allow),
             DeniedNetworks = options.Get(Settings.Deny),
@@ -138,7 +140,7 @@ internal static class PartOptions
         XCronOptions options, RefusedKeyLog? refusals = null, ApiKeyHash? local = null, SignIn? signIn = null)
     {
         string[] peers = [options.Self, .. options.Get(Settings.PeerHosts), .. options.Get(Settings.Join)];
-        HostPattern[] names =
+        HostPattern[] ownNames =
         [
             new(options.MachineName), .. options.Get(Settings.AllowedHosts),
             .. peers.Select(static peer => new HostPattern(HostPort.TryParse(peer, out var at) ? at.Host : "")),
@@ -146,12 +148,15 @@ internal static class PartOptions
         ];
         return new ApiKeys(HashesOf(options, local), options.Get(Settings.Open), signIn)
         {
-            IsOwnName = host => names.Any(name => name.Matches(host)),
+            IsOwnName = host => ownNames.Any(name => name.Matches(host)),
             Refusals = refusals,
         };
     }
 
-    /// <summary>The local key does not close an API that needs no key.</summary>
+    /// <summary>
+    /// The api_keys, and the <see cref="LocalKey"/> if there is one. That is left out if the API needs no key, because
+    /// the API would then begin to ask for one.
+    /// </summary>
     public static IReadOnlyList<ApiKeyHash> HashesOf(XCronOptions options, ApiKeyHash? local) =>
         options.Get(Settings.ApiKeys) is var keys && options.IsApiGuarded && local is not null
             ? [.. keys, local]

@@ -129,12 +129,14 @@ internal sealed record Ownership
             : this;
 
     /// <summary>
-    /// Gives the shards of a node to others for this many renewals, so that it can be removed in this time.
+    /// Gives the shards of a node to others for this many renewals, so that it can be removed in this time. A drain by
+    /// a person is another thing: see <see cref="WithDrained"/>.
     /// </summary>
     public Ownership Drain(NodeId node, int renewals) => Find(node) is { } live
         ? With([.. Without(node), live with { DrainsFor = renewals }], Rules)
         : this;
 
+    /// <summary>Replaces the set of nodes that a person has drained. It does not end with renewals.</summary>
     public Ownership WithDrained(ImmutableSortedSet<NodeId> nodes) => (this with { Drained = nodes })
         .With(Live.Select(live => live with { IsDrained = nodes.Contains(live.Session.Node) }), Rules);
 

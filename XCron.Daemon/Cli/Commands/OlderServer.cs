@@ -37,6 +37,8 @@ internal static class OlderServer
                 ("until", UnixTime.Format(time.UnixMs + SecondMs)),
             ],
             limit: 1).ReadAsync().FirstOrDefaultAsync();
+
+        // An item that stands for several missed times has the last of them in MissedUntil.
         var exact = found?.Data.MissedUntil ?? found?.Data.ScheduledTime ?? time;
         return exact.UnixMs - time.UnixMs is >= 0 and < SecondMs ? exact : time;
     }
@@ -57,6 +59,8 @@ internal static class OlderServer
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(run is null ? "send" : "retry")} {what}.", body);
 
+        // The request may go to a second node if it names a time or an attempt. For a run without an attempt, it
+        // names neither.
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post(run is null ? "runTask" : "retryRun", body, isRepeatable: run is not { Attempt: 0 }));
         return await RunCommand.ReportAsync(cli, task, what, reply, RetryCommand.Advice);

@@ -24,8 +24,14 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
     /// <exception cref="InsufficientMemoryException">Clients use all their memory.</exception>
     public async ValueTask<Line?> NextAsync(CancellationToken cancellationToken)
     {
-        for (SkipBlanks(); Unread.Length < ByteOrderMark.Length && !_isAtEnd; SkipBlanks())
+        // Fewer than three bytes may be the beginning of a byte order mark, so read on until that is clear.
+        SkipBlanks();
+        while (Unread.Length < ByteOrderMark.Length && !_isAtEnd)
+        {
             await FillAsync(cancellationToken);
+            SkipBlanks();
+        }
+
         if (Unread.IsEmpty)
             return null;
 
@@ -90,8 +96,8 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
     }
 
     /// <summary>
-    /// Reserves three times the size, within the limit, because a line is in memory as text, as a task, and as a
-    /// command.
+    /// Enlarges the buffer. It reserves three times the size, because a line is in memory as text, as a task, and as a
+    /// command. If that is more than all clients may use, it reserves all of that, but at least the size itself.
     /// </summary>
     private void Grow(int size)
     {
@@ -143,6 +149,7 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
                     _expectDepth = _depth;
                 if (_isInString)
                 {
+                    // A quote ends the string unless it is escaped. A backslash escapes the byte after it.
                     _isInString = _isEscaped || next != '"';
                     _isEscaped = !_isEscaped && next == '\\';
                 }
@@ -166,6 +173,7 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
             return _previous == '\n' || (_previous == '}' && _depth == 0);
         }
 
+        /// <summary>Takes note of a byte outside a string.</summary>
         private void Pass(byte next)
         {
             _isInString = next == '"';

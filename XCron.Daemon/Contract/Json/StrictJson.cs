@@ -76,6 +76,8 @@ internal ref struct StrictJson
             ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(field, MaxFields);
             if (field < 0 || (seen & (1UL << field)) != 0)
                 Fail(field < 0 ? table.Unknown(name) : table.Duplicate(field));
+
+            // After Fail, Advance returns false, so an unknown or duplicate field ends the loop here.
             if (!Advance())
                 break;
             if (IsNull && table.Fields[field] is { IsNullable: false, RefusesNull: false })
@@ -212,7 +214,10 @@ internal ref struct StrictJson
             && (TimeParser.Read(table.Path(field), text, nowMs, null, out unixMs) is not { } error || Fail(error));
     }
 
-    /// <summary>Reads a time that xcron stored. It cannot be 0 or a delay, but it can have 11 digits.</summary>
+    /// <summary>
+    /// Reads a time that xcron stored. It cannot be 0 or a delay. Its Unix seconds can have 11 digits, one more than in
+    /// a request, because a schedule can have such late due times.
+    /// </summary>
     public bool Time(FieldTable table, int field, out long unixMs)
     {
         var time = Scalar(out var text) ? TimeParser.Parse(text.Span, nowMs: 0).InZone(null) : default;

@@ -34,6 +34,7 @@ internal static partial class DateParser
         )?\z
         """;
 
+    /// <summary>Returns the default value if the text has none of the forms of the pattern.</summary>
     public static ParsedTime Parse(string text)
     {
         var parts = Date().Match(text).Groups;
@@ -45,6 +46,7 @@ internal static partial class DateParser
             return ParsedTime.Wrong(FieldRefusals.NoTimeOfDay);
 
         // In 12/24/2030 or 24/12/2030, the larger number is the day. 03/04/2030 is ambiguous, and is refused.
+        // 03/03/2030 is not. In all other forms of a date, both numbers are 0.
         var either = Number(parts["either"]);
         var other = Number(parts["other"]);
         if (either != other && Math.Max(either, other) <= 12)

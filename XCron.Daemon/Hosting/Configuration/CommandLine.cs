@@ -35,6 +35,8 @@ internal sealed record CommandLine
                 return new CommandLine { Ask = ask };
             if (argument == Check || Probes.ContainsKey(argument))
                 continue;
+
+            // -conf means --conf. It is the only option with a value that can have a single dash.
             var name = argument.Split('=')[0];
             var isOption = name == "-conf" || (name.StartsWith("--", StringComparison.Ordinal) && IsPlainName(name));
             if (!isOption)
@@ -158,6 +160,8 @@ internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool Is
         var given = arguments.Skip(1).Where(switches.Contains).ToHashSet(StringComparer.Ordinal);
         rest = [.. arguments.Skip(1).Where(argument => !given.Contains(argument))];
         var isConfirmed = given.Remove(Yes);
+
+        // Only one action may remain. With --force-new-cluster, --cut-damage is no second action: it sets CutsDamage.
         var cuts = given.Contains(Cut);
         if (given.Contains(Force))
             given.Remove(Cut);

@@ -29,7 +29,7 @@ internal static class ConfigurationLoader
     {
         var values = running.Values.WithReloadableOf(newer.Values);
         var old = running.Options;
-        var options = Bind(
+        var options = OptionsOf(
             values, running.Environment, old.Self, old.DefaultTimezone, old.Tls, newer.Options.Credentials,
             newer.Options.SharedSecrets);
         return newer with { Options = options, Values = values };
@@ -68,6 +68,8 @@ internal static class ConfigurationLoader
             return new ConfigurationOutcome.Probe(values.Get(Settings.Bind), values.Get(Settings.MonitorPort), path);
         if (errors.Count == 0)
             errors.AddRange(OptionsRules.Broken(values));
+
+        // The command recover starts no node, so it skips the checks of the machine and of the backups.
         if (errors.Count == 0 && recover is null)
             errors.AddRange([.. MachineRules.Broken(values, environment), .. BackupRules.Broken(values, environment)]);
         if (errors.Count > 0)
@@ -82,7 +84,7 @@ internal static class ConfigurationLoader
         if (errors.Count > 0)
             return new ConfigurationOutcome.Refused(errors);
 
-        var options = Bind(values, environment, self, zone, tls, credentials, secrets);
+        var options = OptionsOf(values, environment, self, zone, tls, credentials, secrets);
         if (commandLine.OnlyChecks)
         {
             return new ConfigurationOutcome.Print(
@@ -160,7 +162,7 @@ internal static class ConfigurationLoader
         return Zone.Utc;
     }
 
-    private static XCronOptions Bind(
+    private static XCronOptions OptionsOf(
         ConfigurationValues values,
         ProcessEnvironment environment,
         string self,
@@ -173,6 +175,8 @@ internal static class ConfigurationLoader
         MachineAddresses = environment.Addresses,
         RaftDir = Path.GetFullPath(values.Get(Settings.RaftDir), environment.WorkingDirectory),
         DefaultTimezone = zone,
+
+        // Clients returns null if there are too few file descriptors. MachineRules refuses to start a node then.
         MaxHttpConnections = environment.Descriptors.Clients(
             values.Get(Settings.MaxConcurrent),
             values.Get(Settings.SnapshotLogBytes),

@@ -41,8 +41,9 @@ internal sealed class CallbackConnector(
 
     /// <summary>A plain connection for another protocol than HTTP.</summary>
     public ValueTask<Stream> OpenAsync(Uri server, CancellationToken cancellationToken) => proxy?.Serves(server) == true
-        ? ConnectAsync(proxy, server, cancellationToken)
-        : ConnectAsync(new DnsEndPoint(server.IdnHost, server.Port), rules.Allows, attempt: null, cancellationToken);
+        ? ConnectByProxyAsync(proxy, server, cancellationToken)
+        : ConnectToHostAsync(
+            new DnsEndPoint(server.IdnHost, server.Port), rules.Allows, attempt: null, cancellationToken);
 
     /// <summary>
     /// Creates the HTTP handler for these connections. Idle connections are kept for their target, and there can be
@@ -65,7 +66,7 @@ internal sealed class CallbackConnector(
         () => Volatile.Read(ref _open) > mostKept,
         this);
 
-    /// <summary>For https with the handshake done.</summary>
+    /// <summary>Opens the connection for a request. For https, it also completes the TLS handshake.</summary>
     /// <exception cref="ShortageException">This machine has no free port or file descriptor.</exception>
     private async ValueTask<Stream> ConnectAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -85,8 +86,8 @@ internal sealed class CallbackConnector(
                 : time.CreateTimer(_ => connectsSlowly(attempt.Definition), null, SlowAfter, Timeout.InfiniteTimeSpan);
             var isDirect = proxy is null || !proxy.Serves(target);
             var connection = isDirect
-                ? await ConnectAsync(endPoint, rules.Allows, attempt, cancellationToken)
-                : await ConnectAsync(proxy!, target, cancellationToken);
+                ? await ConnectToHostAsync(endPoint, rules.Allows, attempt, cancellationToken)
+                : await ConnectByProxyAsync(proxy!, target, cancellationToken);
             var stream = isEncrypted
                 ? await ((CountedStream)connection).SecureAsync(own, endPoint, cancellationToken)
                 : connection;
@@ -125,10 +126,16 @@ internal sealed class CallbackConnector(
     /// because one from the pool may lead to the address that has just failed. This includes a retry without a
     /// preference: its last attempt may have waited for the handshake of another, and so learned no address.
     /// </summary>
-    private bool HasChoice(HttpRequestMessage request) =>
-        request is AttemptRequest { IsRetry: true, RequestUri: { } url } retry
-        && url.HostNameType is not (UriHostNameType.IPv4 or UriHostNameType.IPv6) && proxy?.Serves(url) != true
-        && (names.LastOf(url.IdnHost) is { } known ? known.Count(rules.Allows) > 1 : retry.Preference is not null);
+    private bool HasChoice(HttpRequestMessage request)
+    {
+        if (request is not AttemptRequest { IsRetry: true, RequestUri: { } url } retry)
+            return false;
+        if (url.HostNameType is UriHostNameType.IPv4 or UriHostNameType.IPv6 || proxy?.Serves(url) == true)
+            return false;
+
+        // If the addresses of the host are not known, only a retry with a preference for an address counts.
+        return names.LastOf(url.IdnHost) is { } known ? known.Count(rules.Allows) > 1 : retry.Preference is not null;
+    }
 
     /// <summary>Tries one of the <see cref="ClosedPorts"/>. Unless it refuses again, it is no longer one.</summary>
     private async ValueTask<bool> IsStillClosedAsync(AttemptRequest attempt, CancellationToken cancellationToken)
@@ -154,7 +161,8 @@ internal sealed class CallbackConnector(
     }
 
     /// <summary>The rules apply to the target. The proxy can have any address, because the operator chose it.</summary>
-    private async ValueTask<Stream> ConnectAsync(CallbackProxy through, Uri target, CancellationToken cancellationToken)
+    private async ValueTask<Stream> ConnectByProxyAsync(
+        CallbackProxy through, Uri target, CancellationToken cancellationToken)
     {
         // The proxy may choose any of the addresses.
         var addresses = await FindBehindProxyAsync(target.IdnHost, cancellationToken);
@@ -164,7 +172,7 @@ internal sealed class CallbackConnector(
         Stream? connection = null;
         try
         {
-            connection = await ConnectAsync(through.EndPoint, static _ => true, attempt: null, cancellationToken);
+            connection = await ConnectToHostAsync(through.EndPoint, static _ => true, attempt: null, cancellationToken);
             if (target.Scheme != Uri.UriSchemeHttp)
                 await through.OpenTunnelAsync(connection, target, cancellationToken);
             return connection;
@@ -198,7 +206,7 @@ internal sealed class CallbackConnector(
     private async ValueTask<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken) =>
         IPAddress.TryParse(host, out var literal) ? [literal] : await names.FindAsync(host, cancellationToken);
 
-    private async ValueTask<Stream> ConnectAsync(
+    private async ValueTask<Stream> ConnectToHostAsync(
         DnsEndPoint endPoint, Predicate<IPAddress> allows, AttemptRequest? attempt, CancellationToken cancellationToken)
     {
         var addresses = await FindAsync(endPoint.Host, cancellationToken);
@@ -213,7 +221,7 @@ internal sealed class CallbackConnector(
         try
         {
             var connection = await AddressRace.RunAsync(
-                allowed, attempt?.Preference, (address, token) => ConnectAsync(address, endPoint.Port, token), time,
+                allowed, attempt?.Preference, (address, token) => DialAsync(address, endPoint.Port, token), time,
                 cancellationToken);
             _closed.Forget(endPoint.Host, endPoint.Port);
             attempt?.Route?.NoteDialed(((CountedStream)connection).Address);
@@ -228,7 +236,7 @@ internal sealed class CallbackConnector(
         }
     }
 
-    private async Task<Stream> ConnectAsync(IPAddress address, int port, CancellationToken cancellationToken)
+    private async Task<Stream> DialAsync(IPAddress address, int port, CancellationToken cancellationToken)
     {
         try
         {
@@ -318,7 +326,7 @@ internal sealed class CallbackConnector(
     {
         private int _isClosed;
 
-        // Null except during the handshake.
+        // Null except during the handshake. Awaiting it waits for a turn, so that handshakes do not use all cores.
         private HandshakeTurns? _turns;
 
         public IPAddress Address => address;

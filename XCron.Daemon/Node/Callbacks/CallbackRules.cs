@@ -40,7 +40,11 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
         var allowedBits = SmallestBits(allowed, address);
         if (SmallestBits(denied, address) is var deniedBits and >= 0 && deniedBits >= allowedBits)
             return false;
-        return allowedBits >= SmallestBits(Closed, address) && (allowed.Count == 0 || allowedBits >= 0);
+
+        // Only an allowed network that is at least as small opens a closed one. So 0.0.0.0/0 does not open
+        // 169.254.0.0/16, but 169.254.1.0/24 opens that part of it.
+        var staysClosed = allowedBits < SmallestBits(Closed, address);
+        return !staysClosed && (allowed.Count == 0 || allowedBits >= 0);
     }
 
     /// <summary>

@@ -53,6 +53,7 @@ internal static partial class ResponseHead
     private static bool MayBeHttp(ReadOnlySpan<byte> start) =>
         start.StartsWith("HTTP/1."u8) || "HTTP/1."u8.StartsWith(start);
 
+    /// <summary>Whether each line after the status line begins with "Name:", up to an empty line.</summary>
     private static bool HasWholeValidHead(ReadOnlySpan<byte> rest)
     {
         while (rest.IndexOf((byte)'\n') is >= 0 and var end)
@@ -71,15 +72,21 @@ internal static partial class ResponseHead
     private static string Repair(string head, bool isLast)
     {
         var valid = NoHeader().Replace(head, "");
-        var isKept = !isLast && valid.Length == head.Length
+        var keepsConnection = !isLast && valid.Length == head.Length
             && (!head.StartsWith("HTTP/1.0", StringComparison.Ordinal) || KeepAlive().IsMatch(head));
-        return isKept ? head : $"{valid}\nConnection: close\r";
+
+        // The head stops right before the "\n" of its last line, so the new line begins with "\n" and ends with "\r".
+        return keepsConnection ? head : $"{valid}\nConnection: close\r";
     }
 
-    /// <summary>A line without a name, and the lines that continue it. Nothing continues the status line.</summary>
+    /// <summary>
+    /// Matches a line that is no header, and the indented lines that continue it. There are two kinds: a line that is
+    /// not indented and does not begin with "Name:", and an indented line right after the status line.
+    /// </summary>
     [GeneratedRegex(@"(\n(?![ \t]|[-!#$%&'*+.^_`|~0-9A-Za-z]+ *:)|\n(?<=\A.*\n)[ \t]).*(\n[ \t].*)*")]
     private static partial Regex NoHeader();
 
+    /// <summary>Matches the line break and the empty line that end the head.</summary>
     [GeneratedRegex(@"\n\r?\n")]
     private static partial Regex End();
 

@@ -16,8 +16,9 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
 
     /// <summary>
     /// Waits until every other process that may have such attempts has applied the deletes and pauses that this process
-    /// has applied, or has lost its right to send. That right lasts for half of a session's hold. This method waits for
-    /// 5/8, because clocks do not run equally fast.
+    /// has applied, or has lost its right to send. That right lasts for half of a session's
+    /// <see cref="LiveSession.RenewalTimeout"/>. This method waits for at most 5/8 of it, because clocks do not run
+    /// equally fast.
     /// </summary>
     /// <param name="cancellationToken">Abandons the wait.</param>
     public async Task WaitAsync(CancellationToken cancellationToken)

@@ -11,8 +11,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.History;
 
 /// <summary>
-/// Makes the rows while the log is applied, and keeps them until they are written. The applier never waits for that:
-/// if too many wait, the oldest are dropped, which leaves a gap. Thread-safe.
+/// Makes the rows of the history while the log is applied, such as one for each run that ends. They collect in a
+/// buffer, which then becomes a <see cref="HistoryPiece"/> and waits until it is written to the files. The applier
+/// never waits for that: if too many pieces wait, the oldest are dropped, which leaves a gap. Thread-safe.
 /// </summary>
 internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IStateObserver
 {
@@ -43,6 +44,8 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private Position _after;
     private Position _until;
     private long _sinceMs;
+
+    // When an import last brought tasks whose earlier runs are not in this log, or 0.
     private long _importedMs;
     private long _waitingBytes;
     private Position _droppedUntil;
@@ -90,7 +93,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         }
     }
 
-    /// <summary>Makes all rows so far wait, and returns where they end.</summary>
+    /// <summary>Turns the buffer into a piece that waits, and returns how far the log is applied.</summary>
     public Position Close()
     {
         lock (_gate)
@@ -130,7 +133,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     {
         lock (_gate)
         {
-            Reach(_command with { Ordinal = int.MaxValue });
+            ExtendTo(_command with { Ordinal = int.MaxValue });
             _isCurrent = _hasAppliedOwnRenewal;
         }
     }
@@ -142,7 +145,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     public void SnapshotBegins(LogIndex index, Term term)
     {
         lock (_gate)
-            Reach(Position.EndOf(term, index));
+            ExtendTo(Position.EndOf(term, index));
     }
 
     public void SnapshotRestored(LogIndex index, Term term)
@@ -239,7 +242,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         _command = _command with { Ordinal = _command.Ordinal + 1 };
         lock (_gate)
         {
-            Reach(_command);
+            ExtendTo(_command);
             _rows.Add(_command, task, run, status, author);
             if (_rows.Bytes >= PieceBytes)
                 ClosePiece();
@@ -247,7 +250,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     }
 
     /// <summary>Extends the span of the buffer. If that was empty, a new span begins now.</summary>
-    private void Reach(Position position)
+    private void ExtendTo(Position position)
     {
         if (_after == _until)
             _sinceMs = time.GetUtcNow().ToUnixTimeMilliseconds();

@@ -31,6 +31,7 @@ internal sealed class Probes(
     /// <summary>Raised when an attempt of another node has failed, and this node reaches its service.</summary>
     public event Action<Service>? ReachedForOther;
 
+    /// <summary>How long a probe may take.</summary>
     private TimeSpan Limit => second * 1.5;
 
     /// <summary>All nodes probe once, at the same moment.</summary>
@@ -114,6 +115,9 @@ internal sealed class Probes(
 }
 
 /// <summary>Which nodes reach a service. A node that gave no clear answer is in neither set.</summary>
+/// <param name="Reaching">The nodes whose probe has succeeded.</param>
+/// <param name="Missing">The nodes that miss the service: their probe has failed.</param>
+/// <param name="OwnError">Why the probe of this node has failed, or empty.</param>
 internal sealed record Sample(ImmutableHashSet<NodeId> Reaching, ImmutableHashSet<NodeId> Missing, string OwnError)
 {
     public static Sample None { get; } = new([], [], "");

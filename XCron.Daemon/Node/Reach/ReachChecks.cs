@@ -12,6 +12,10 @@ namespace XCron.Daemon.Node.Reach;
 /// <em>disputed</em>, which means that some nodes reach it and others do not. A <em>survey</em> probes all services
 /// that tasks call. This node hands its shards only to nodes that have taken part in a survey, because they might miss
 /// other services. If the node missed a service before its restart, it first checks all services and makes a survey.
+/// <para>
+/// A node <em>misses</em> a service if it cannot reach it. A <em>suspect</em> is a service that waits for a check. A
+/// <em>taker</em> is a node that may have this node's shards.
+/// </para>
 /// </remarks>
 internal sealed class ReachChecks(
     ITaskReader tasks,
@@ -23,8 +27,8 @@ internal sealed class ReachChecks(
     TimeProvider time)
 {
     /// <summary>
-    /// How many suspects are checked at the same time. For services that have responded before, the limit is twice as
-    /// high. The checks of disputed services do not count.
+    /// How many suspects are checked at the same time. For services that have responded before
+    /// (<see cref="Suspect.IsReal"/>), the limit is twice as high. The checks of disputed services do not count.
     /// </summary>
     private const int MaxChecks = 32;
 

@@ -108,7 +108,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         // There are two cases. A run, a debt or a skip shows that the time was once in the schedule: then a run of a
         // newer schedule may have replaced it. Otherwise somebody asks for a time that the task never had: then a run
         // of a former schedule may have done its work.
-        var wasScheduled = time is not { Latest: null, Debt: null, Skip: null };
+        var wasScheduled = time is { Latest: not null } or { Debt: not null } or { Skip: not null };
         var neighbours = TimesBetween(time.ScheduledMs - (2 * gapMs), nextMs, withDismissed: !wasScheduled)
             .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs));
         var unmatched = wasScheduled
@@ -187,7 +187,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             .Where(other => other.ScheduledMs != time.ScheduledMs && HasZoneChangedSince(time, other));
 
     /// <summary>
-    /// Whether the time comes from the current or a former schedule, and is not that of an extra run.
+    /// Whether the time comes from the current or a former schedule, and is not that of a run by hand outside it.
     /// </summary>
     private static bool IsScheduledWork(TimeAccount time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
 

@@ -134,7 +134,7 @@ internal static class SettledRules
         return settled.Bytes.SequenceEqual(after.Settled.Bytes) ? after : after with { Settled = settled };
     }
 
-    /// <summary>After a clock was ahead, no time later than now counts as done or forgotten.</summary>
+    /// <summary>Corrects the times after a clock was ahead: none after now stays done or forgotten.</summary>
     public static SettledTimes? Rewind(SettledTimes? settled, long nowMs)
     {
         var times = settled?.ToDraft();
@@ -150,6 +150,8 @@ internal static class SettledRules
         var timeMs = run.ScheduledMs;
         if (run.Status == RunStatus.Ok)
         {
+            // A success off the schedule is stored apart from the done times. But a time with a debt comes from a
+            // schedule, whatever the mark of its run says.
             var isOffSchedule = run.Marks.HasFlag(RunMarks.OffSchedule) && ledger?.Find(timeMs) is null;
             times.Succeed(timeMs, isOffSchedule);
         }

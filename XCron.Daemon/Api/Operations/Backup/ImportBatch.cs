@@ -80,7 +80,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
 
     /// <summary>
     /// Whether the task needs a slot in a queue of which a long job was refused. The worker of that job may still be
-    /// busy, but the queue does not count its slot.
+    /// busy, but the queue does not count its slot. False for a task whose own long job already holds a slot.
     /// </summary>
     public bool NeedsSlotOfRefusedJob(TaskRecordMessage task) =>
         target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 } queue
@@ -132,7 +132,9 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     public async Task<IReadOnlyList<int>> SendAsync(Restore command, long line)
     {
         var spareBytes = AllowedSpareBytes();
-        var error = _memory.Add(command.Items.Sum(GrowthOf), target.UncountedBytes - spareBytes);
+
+        // What a dry run has written counts as used. Subtracting the spare bytes allows that much above the limit.
+        var error = _memory.Add(command.Items.Sum(GrowthOf), assumedBytes: target.UncountedBytes - spareBytes);
         IReadOnlyList<int> codes = [];
         if (error is null)
             (codes, error) = await target.WriteAsync(command);

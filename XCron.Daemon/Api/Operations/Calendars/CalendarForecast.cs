@@ -41,7 +41,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         var oldTable = TableOf(before);
         var newTable = TableOf(after);
         var days = new ChangedDays(before, after, _nowMs);
-        var effects = new ChangeEffects(state, newTable, static _ => null);
+        var effects = new ChangeEffects(state, newTable, findChanged: static _ => null);
         List<AffectedTask> startingNow = [];
         List<AffectedTask> others = [];
         var affected = 0;
@@ -70,6 +70,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 found.Add(effects.OfRuns(task, task, isWatched: true).Concat(OfDebts(task, terms, planner)));
             if (task.Ordering.SendsEveryTime)
                 found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
+
+            // old.Task is the task as the stored calendar plans it now. The new calendar goes on from there.
             var old = new ComingTimes(task, oldPlanner, _nowMs);
             var next = new ComingTimes(old.Task, planner, _nowMs);
             var differences = new RunDifferences(
