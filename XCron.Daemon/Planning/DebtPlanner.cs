@@ -59,6 +59,8 @@ internal static class DebtPlanner
     {
         if (task is { Ordering.ListsOldestDebts: true, NextDueMs: not 0 } && due is not null)
             return NameOldest(task, task.Ledger!, due, untilMs);
+
+        // All times before NextOwedMs are named already.
         if (task is not { Ledger: { } ledger, NextDueMs: not 0 } || ledger.NextOwedMs > untilMs)
             return null;
 
@@ -107,8 +109,8 @@ internal static class DebtPlanner
 
     /// <summary>
     /// The future times that a dismissal with <c>until</c> covers, as far as a ledger has room for them. They are named
-    /// for the task's followers. Null if no follower needs them now. The followers of a task in order get these times
-    /// later, when the schedule skips them.
+    /// for the task's followers. Null if no follower needs them now. The followers of a task with in_order get these
+    /// times later, when the schedule skips them.
     /// </summary>
     public static OwedTimes? NameComing(TaskRecord task, DueTimes? due, long nowMs, long untilMs)
     {
@@ -165,6 +167,8 @@ internal static class DebtPlanner
     /// </summary>
     private static OwedTimes NameOldest(TaskRecord task, Ledger ledger, DueTimes due, long nowMs)
     {
+        // Begin with the next due time. If that is listed or settled, begin after the last listed time that is due.
+        // Debt is a struct, so lastListed has the time 0 if there is none.
         var isNextListed = task.NextDueMs <= ledger.SettledUntilMs || ledger.Find(task.NextDueMs) is not null;
         var lastListed =
             ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && debt.ScheduledMs <= nowMs);

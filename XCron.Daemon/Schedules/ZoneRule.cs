@@ -22,7 +22,8 @@ internal sealed partial class ZoneRule
 
     private ZoneRule(GroupCollection parts)
     {
-        // POSIX counts offsets to the west.
+        // POSIX counts offsets to the west, so "IST-2" is two hours ahead of UTC. Unless the rule says otherwise,
+        // summer is one hour ahead of standard time, and a change happens at 02:00 by the local time before it.
         _standard = -Seconds(parts["standard"], 0);
         _summer = -Seconds(parts["summer"], -_standard - 3600);
         if (!parts["begin"].Success)
@@ -100,6 +101,8 @@ internal sealed partial class ZoneRule
             var days = _form switch
             {
                 'M' => DaysToWeekday(first, week: _numbers[1], weekday: _numbers[2]),
+
+                // J60 is always March 1. In a leap year, February 29 lies before it.
                 'J' => _numbers[0] >= 60 && DateTime.IsLeapYear(year) ? _numbers[0] : _numbers[0] - 1,
                 _ => _numbers[0],
             };

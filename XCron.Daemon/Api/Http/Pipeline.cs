@@ -37,6 +37,8 @@ internal static class Pipeline
         where TResponse : class
     {
         var result = await operation.RunAsync(request, new HttpCaller(context, keys));
+
+        // A result can have both data and an error, to show how far a failed call got. Then both are written here.
         if (((object?)result.Serialized ?? result.Response) is not { } data)
             return result.Error ?? throw new InvalidOperationException("An operation has no response and no error.");
         await ResponseWriter.DataAsync(context, requestId, data, result.Error);
@@ -90,6 +92,8 @@ internal static class Pipeline
             request = default;
             if (!call.IsJournaled)
                 return operation.Read(json, out request);
+
+            // The field "note" is for the journal. Take blanks it out of the JSON, so the operation does not see it.
             if (ChangeNote.Take(ref json, out var note) is { } error)
                 return error;
             scope.Authors.Begin(context, note, call.IsBulk);

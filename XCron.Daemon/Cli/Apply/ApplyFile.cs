@@ -129,10 +129,12 @@ internal sealed partial class ApplyFile
     /// </summary>
     private string Name(string kind, int index) => (ItemsOf(kind)[index] as FileValue.Table)?["name"] switch
     {
-        FileValue.Text { Value.Length: > 0 } name =>
-            $"{kind} {Variables.Replace(name.Value, use => (use is null ? "${" : _environment(use)) ?? $"${{{use}}}")}",
+        FileValue.Text { Value.Length: > 0 } name => $"{kind} {Variables.Replace(name.Value, ValueOrAsWritten)}",
         _ => $"{kind} #{index + 1}",
     };
+
+    /// <summary>Like <see cref="ValueOf"/>, but reports nothing, and leaves what has no value as written.</summary>
+    private string ValueOrAsWritten(string? use) => (use is null ? "${" : _environment(use)) ?? $"${{{use}}}";
 
     /// <summary>
     /// Converts a top-level field. The lists of tasks, queues and calendars are converted item by item, so that each

@@ -49,8 +49,10 @@ internal static class ListCommand
 
         var limit = cli.Get(Limit) ?? (cli.Terminal.Width is null || cli.IsJson ? int.MaxValue : TerminalRows);
 
-        // The overview is for a terminal. It lists only the periodic tasks (type 1), and then the families.
-        var isOverview = limit == TerminalRows && cli.Get(Limit) is null && cli.Get(Order) is null
+        // The overview is for a terminal. It lists only the periodic tasks (type 1), and then the families. If no
+        // family has several tasks, families is null, and the plain list is shown.
+        var isLimitedByTerminal = limit == TerminalRows && cli.Get(Limit) is null;
+        var isOverview = isLimitedByTerminal && cli.Get(Order) is null
             && !filters.Exists(static filter => filter.Name is "family" or "match" or "q" or "type");
         var families = isOverview ? await FamilyTable.ReadAsync(cli.Api, [.. filters]) : null;
         if (families is not null)
@@ -67,6 +69,7 @@ internal static class ListCommand
             new("SCHEDULE", MinCells: 11, IsOptional: true), new("TITLE", MinCells: 10, IsOptional: true));
         await foreach (var (task, _) in tasks.ReadAsync())
         {
+            // The column TOOK is filled only with --order slowdown.
             table.Add(
                 task.Label,
                 Words.Status(task.StateWord),

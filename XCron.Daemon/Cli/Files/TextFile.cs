@@ -50,10 +50,14 @@ internal static class TextFile
         }
     }
 
+    /// <summary>Turns the bytes of a file into text. The path is only for messages.</summary>
+    /// <param name="legacy">What --encoding names. It is used only if the file is neither UTF-8 nor UTF-16.</param>
     public static string Decode(string path, byte[] bytes, LegacyEncoding? legacy = null)
     {
+        // This unpacks gzip, converts UTF-16 to UTF-8, and drops a byte order mark. The API uses the same code, so it
+        // reserves memory for what it unpacks, which must be released.
         var heldBytes = 0L;
-        var error = BodyDecoding.Decode(ref bytes, "", MaxBytes, ref heldBytes);
+        var error = BodyDecoding.Decode(ref bytes, contentEncoding: "", MaxBytes, ref heldBytes);
         ClientMemory.Release(heldBytes);
 
         // These bytes begin a zip file, such as .xlsx.
@@ -65,8 +69,8 @@ internal static class TextFile
             return WithPlainLineEnds(Encoding.UTF8.GetString(bytes));
 
         // GBK and Windows-1252 cannot be told apart, so guessing could change a title or a body.
-        Utf8.ToUtf16(bytes, new char[bytes.Length], out var valid, out _, replaceInvalidSequences: false);
-        var line = bytes.AsSpan(0, valid).Count((byte)'\n') + 1;
+        Utf8.ToUtf16(bytes, new char[bytes.Length], out var validBytes, out _, replaceInvalidSequences: false);
+        var line = bytes.AsSpan(0, validBytes).Count((byte)'\n') + 1;
         return legacy is null
             ? throw CommandException.Usage($"{path}:{line}: has another encoding, such as GBK; must be saved as UTF-8")
             : WithPlainLineEnds(legacy.Decode($"{path}:{line}", bytes));

@@ -164,14 +164,16 @@ internal sealed class TaskAccount(
     /// <summary>
     /// Whether the latest run has succeeded, or another run has made up for it. For example, Monday succeeds, a person
     /// repeats Monday, and the repetition fails. The person wanted the work done again, so the old success does not
-    /// count. The marks of the run show this. Times cannot: after a clock was set back, an old success would look new.
+    /// count. The marks of the run show that it is such a repetition. Comparing timestamps would not be enough: after a
+    /// clock was set back, an old success would look new.
     /// </summary>
     private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs)
     {
         if (latest?.Ended is not { } last)
             return false;
 
-        // If only the log of failures has the run, the history may have dropped a later success. That log notes it.
+        // If only the log of failures has the run, the history may have dropped a later success. That log notes it:
+        // a failed run is "unrepeated" while it is certain that no later run for its time has succeeded or failed.
         var isRepaired = latest.IsOnlyInFailureLog
             && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence);
         var repeatsSuccess = (last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) != 0;

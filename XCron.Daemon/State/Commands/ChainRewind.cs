@@ -74,6 +74,8 @@ internal static class ChainRewind
             FreeUntilMs = Math.Min(ledger.FreeUntilMs, nowMs),
             OlderCount = hasOlder ? ledger.OlderCount : 0,
             OlderUntilMs = hasOlder ? Math.Min(ledger.OlderUntilMs, nowMs) : 0,
+
+            // These two were computed by the wrong clock. Later commands count and name the times again.
             LaterCount = 0,
             NextOwedMs = 0,
             ChangedMs = nowMs,

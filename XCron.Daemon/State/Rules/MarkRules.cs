@@ -20,7 +20,7 @@ internal static class MarkRules
                 ? run with { Marks = run.Marks | RunMarks.Dismissed }
                 : run),
             History = task.History?.Map(run => IsMeant(run) ? Dismiss(run) : run),
-            OwnBodies = task.OwnBodies?.MapFailures(run => IsMeant(run) ? null : run),
+            OwnBodies = task.OwnBodies?.MapFailures(run => IsMeant(run) ? null : run), // Null ends the failure.
             Backfill = task.Backfill is { StoppedRun: { } stopped } && IsMeant(stopped)
                 ? task.Backfill with { StoppedRun = Dismiss(stopped) }
                 : task.Backfill,
@@ -28,8 +28,8 @@ internal static class MarkRules
         var dismissesOpenFailure = task.ScheduledFailure?.Touches(firstMs, lastMs) == true;
         return dismissesOpenFailure ? FailureRules.ReplaceDismissed(after) : after;
 
-        // One row can have Monday and Tuesday as skipped. Dismissing only Monday marks that row only in a watched
-        // task, because its ledger still shows that Tuesday is owed.
+        // One row can have Monday and Tuesday as skipped, and a person dismisses Monday. A watched task marks the row,
+        // because its ledger still shows that Tuesday is owed. Any other task marks it only if both are dismissed.
         bool IsMeant(FinishedRun run) =>
             task.IsWatched ? run.Touches(firstMs, lastMs) : firstMs <= run.ScheduledMs && run.LastScheduledMs <= lastMs;
     }

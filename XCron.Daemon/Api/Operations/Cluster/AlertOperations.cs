@@ -76,7 +76,7 @@ internal sealed class ListAlertsOperation(
             Kind = found.Kind,
             Name = found.Name,
             Title = ResponseValue.OrNull(new EncodedDefinition(record?.DefinitionBytes).Title),
-            Family = record is null ? null : TaskRun.Due(record, 0).FamilyName,
+            Family = record is null ? null : TaskRun.Due(record, dueMs: 0).FamilyName,
             Since = new Moment(incident.BeganMs),
             Detail = ResponseValue.OrNull(detail),
             DetailText = translated == detail ? null : translated,
@@ -164,6 +164,8 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
 
         var chosen = request.Address == 0 ? targets : [targets[request.Address - 1]];
         var tests = await Task.WhenAll(chosen.Select(async to => (to.Name, Test: await to.Test(caller.Aborted))));
+
+        // The result of a test is null if it was refused because there were too many tests.
         return tests.Any(static test => test.Test is null) ? TooMany : new AlertTestResponse
         {
             Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),

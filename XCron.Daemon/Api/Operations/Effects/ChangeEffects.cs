@@ -91,7 +91,7 @@ internal sealed class ChangeEffects
         return [.. ofPastStart, .. ofPause, .. ofNeeds];
     }
 
-    /// <summary>Call this in the order of the steps, in which a task comes after its new predecessor.</summary>
+    /// <summary>Call this for each task of the request, and for a task's new predecessor before the task.</summary>
     public Wording[] Of(PlannedTask change)
     {
         List<Wording> warnings = [];
@@ -130,8 +130,8 @@ internal sealed class ChangeEffects
         {
             warnings.AddRange(OfOpenRuns(change, before, after));
 
-            // The preview has only a placeholder for its chain links. The warnings look up the real chain, so it gets
-            // the stored links back.
+            // "after" is only a preview, with a placeholder for its chain links. The warnings look up the real chain,
+            // so it gets the stored links back.
             warnings.AddRange(OfBacklog(change, before, after with { Links = before.Links }));
         }
 
@@ -204,8 +204,10 @@ internal sealed class ChangeEffects
         using var values = new FieldValues();
         var old = TaskDraft.Decode(before.DefinitionBytes);
         var next = TaskDraft.Decode(after.DefinitionBytes);
-        var plain = new TaskDraft();
-        var lost = values.Of(in old, in plain).Keys.Except(values.Of(in next, in plain).Keys).ToList();
+
+        // Compared with an empty draft, Of returns all fields that are set.
+        var empty = new TaskDraft();
+        var lost = values.Of(in old, in empty).Keys.Except(values.Of(in next, in empty).Keys).ToList();
         if (lost.Count > 0)
         {
             yield return $"The replace ends what the request does not have: {string.Join(", ", lost)}. To change "
@@ -394,8 +396,8 @@ internal sealed class ChangeEffects
         if (!follower.IsWatched || _changed.Contains(follower.Id))
             return false;
 
-        // A follower that a later step of the request changes is judged at that step. But before 0.5, it loses its
-        // debts now, even if the later step takes it out of the chain.
+        // A follower that the request changes later is judged at that change. But before 0.5, it loses its
+        // debts now, even if the later change takes it out of the chain.
         return !KeepsDebts || _findChanged(follower.Definition.Name) is null;
     }
 }

@@ -15,7 +15,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
 {
     private readonly RunPresenter _runs = new(state, clusterView, settings);
-    private readonly RepairPresenter _repairs = new(state, null);
+    private readonly RepairPresenter _repairs = new(state, only: null);
 
     public TaskResponse Of(TaskRecord record, Audience audience, bool showsLogs = false)
     {
@@ -23,6 +23,8 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
         var account = state.AccountOf(record);
         var name = definition.Name;
+
+        // RunPresenter shows the log of a run's worker only if it gets the account.
         var accountForLogs = showsLogs ? account : null;
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
         var recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns);

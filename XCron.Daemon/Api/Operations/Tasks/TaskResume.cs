@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
 /// The command that ends the pause of a task, and what it will cause. A daily task has missed Monday and Tuesday in a
-/// pause. With misfire = skip, the command skips both days. With fire_once, it skips only one of them.
+/// pause. With misfire = skip, the command skips both days. With fire_once, it skips Monday, and Tuesday runs.
 /// </summary>
 /// <param name="Command">It skips the missed times itself, because the owner would not know about the pause.</param>
 /// <param name="Missed">How many due times get no run.</param>
@@ -45,7 +45,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         return held is null ? resume : resume with { RunsNowMs = held.ScheduledMs };
     }
 
-    /// <summary>The scheduled time that a task in order sends right after the resume, or 0.</summary>
+    /// <summary>The scheduled time that a task with in_order sends right after the resume, or 0.</summary>
     private static long FindRunNowInOrder(TaskRecord record, StateAccess state)
     {
         var resumed = record with { Phase = TaskPhase.Scheduled };
@@ -152,6 +152,8 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         var runsMs = claim switch
         {
             { Action: ClaimAction.Start } => claim.ScheduledMs,
+
+            // The claim skips, but the time to which it moves the task may be due already.
             _ when claim.NextDueMs + claim.NextDelayMs <= nowMs => claim.NextDueMs,
             _ => 0,
         };

@@ -24,8 +24,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     public ITaskReader? Tasks { get; init; }
 
     /// <remarks>
-    /// The schedule is required for a periodic task whose next time is due. Without owners, no other session counts as
-    /// alive. <see cref="ReportOutage"/> explains the end of the outage.
+    /// The schedule is required for a periodic task whose next time is due. If <paramref name="owners"/> is null, no
+    /// other session counts as alive. <paramref name="outageEndMs"/> is the end of the last period in which the workers
+    /// of long jobs may have been unable to report, see <see cref="ReportOutage"/>.
     /// </remarks>
     /// <returns>The claim, or null if there is nothing to do now.</returns>
     public ClaimRun? Plan(
@@ -42,7 +43,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return claim;
     }
 
-    /// <summary>For a run that has waited for a slot until its deadline. It fails, and is not skipped.</summary>
+    /// <summary>
+    /// For a run that has waited for a slot until its deadline. It fails, and is not skipped. The sequence 0 stands for
+    /// the run that was claimed last.
+    /// </summary>
     public ClaimRun PlanTooLate(TaskRecord record, long nowMs) =>
         Ending(record, ClaimAction.EndRetries, runSequence: 0, nowMs);
 
@@ -87,7 +91,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (mayBeginRun && runs.FindNextToBegin(isPaused) is { } notBegun)
         {
             // A follower can get new runs all the time. Its retries would starve, unless a retry that was due before
-            // the new run goes first.
+            // the new run goes first. The new run is due at its RetryAtMs, although it is no retry.
             var retry = notBegun.IsByHand
                 ? null
                 : runs.FindDueRetry(Math.Min(nowMs, notBegun.RetryAtMs - 1), isPaused);

@@ -28,7 +28,7 @@ internal sealed class DueRewind(
 {
     private const int UpdatesAtOnce = 64;
 
-    private static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly ChangeSignal _signal = new();
     private readonly ScheduleCache _schedules = new();
@@ -71,7 +71,7 @@ internal sealed class DueRewind(
         {
             await _signal.WaitAsync(stopping);
             while (!await RunOnceAsync(stopping))
-                await Task.Delay(Again, time, stopping);
+                await Task.Delay(RetryDelay, time, stopping);
         }
     }
 
@@ -154,7 +154,7 @@ internal sealed class DueRewind(
         // A run that a calendar moves can come again with another id, so a task with such runs does not go back. Nor
         // does a task whose calendar or time zone this node lacks.
         var calendar = CalendarPlanner.Of(record, tasks.Calendars);
-        if (record.Definition.Calendar is { } work && (work.MovesRuns || calendar is null))
+        if (record.Definition.Calendar is { } calendarTerms && (calendarTerms.MovesRuns || calendar is null))
             return null;
 
         // An interval has no due times before its start, so start it a whole number of intervals earlier.
@@ -168,10 +168,11 @@ internal sealed class DueRewind(
         // time, ClaimBatcher plans the task again, and keeps its missed times.
         var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
 
-        // Move only if the task waits beyond a time that is more than MinMs away. A new interval starts at 9:00:00, and
-        // this clock shows 8:59:57. Without the margin, the task would be moved back to a run at 9:00:00.
-        var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.MinMs).DueMs;
-        if (laterMs == 0 || laterMs >= plannedMs)
+        // Move only if the task would leave out a due time that is more than MinMs from now. For example, an hourly
+        // interval is created at 9:00:00 and first due at 10:00:00, but this clock still shows 8:59:57. Without the
+        // margin, the task would be moved back to a run at 9:00:00.
+        var dueAfterMarginMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.MinMs).DueMs;
+        if (dueAfterMarginMs == 0 || dueAfterMarginMs >= plannedMs)
             return null;
         return new UpdateTask(UnchangedUpdate(record))
         {

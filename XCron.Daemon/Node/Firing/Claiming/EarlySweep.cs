@@ -12,7 +12,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <summary>
 /// Removes finished tasks early if memory is low, by their <see cref="Worth"/>, and the oldest first. All nodes have
 /// the same tasks and choose the same ones. Each node removes those in its own shards. Failed work stays, so that a
-/// person can retry it, until it has outlasted completed_retention.
+/// person can retry it, until it has outlasted completed_retention. From then on it is a "kept failure", which would
+/// usually stay until failed_retention, but may be removed here.
 /// </summary>
 internal sealed class EarlySweep(
     ITaskReader tasks, IReplica replica, OwnerSession self, FiringOptions options, TimeProvider time)
@@ -55,7 +56,7 @@ internal sealed class EarlySweep(
     /// </summary>
     private Finished[] Oldest(long bytes)
     {
-        var newestFirst = new PriorityQueue<Finished, (int, long)>();
+        var chosen = new PriorityQueue<Finished, (int, long)>();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
 
         // A task that expires after this time has finished less than NameKeptMs ago.
@@ -74,7 +75,7 @@ internal sealed class EarlySweep(
             // bytes is what is still to be freed. With enough chosen, a task is needed only if it should go before one
             // of them.
             var hasEnough = bytes <= 0;
-            if (hasEnough && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
+            if (hasEnough && chosen.TryPeek(out _, out var lastToGo) && rank.CompareTo(lastToGo) <= 0)
                 continue;
 
             // These checks decode the record, so they come last.
@@ -84,22 +85,23 @@ internal sealed class EarlySweep(
             var task = new Finished(
                 frame.ExpireAtMs, frame.Id, frame.Revision, scan.Frame.Length + TaskGrowth.Timer,
                 TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)), worth);
-            newestFirst.Enqueue(task, rank);
+            chosen.Enqueue(task, rank);
             bytes -= task.Bytes;
 
             // Drop the tasks that are no longer needed to free enough.
-            while (bytes + newestFirst.Peek().Bytes <= 0)
-                bytes += newestFirst.Dequeue().Bytes;
+            while (bytes + chosen.Peek().Bytes <= 0)
+                bytes += chosen.Dequeue().Bytes;
         }
 
-        var oldestFirst = new Finished[newestFirst.Count];
+        var oldestFirst = new Finished[chosen.Count];
         for (var i = oldestFirst.Length - 1; i >= 0; i--)
-            oldestFirst[i] = newestFirst.Dequeue();
+            oldestFirst[i] = chosen.Dequeue();
         return oldestFirst;
     }
 
     private bool IsRemovable(in TaskFrame frame, long namesExpireMs)
     {
+        // Followers need their predecessor. A task of a set would be started again by the next apply of that set.
         var isFinished = frame.ExpireAtMs != 0 && !frame.IsRunning;
         if (!isFinished || frame.HasFollowers || tasks.Debts.HasDebts(frame.Id) || !frame.Definition.Set.IsEmpty)
             return false;

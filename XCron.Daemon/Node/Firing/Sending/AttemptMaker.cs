@@ -27,7 +27,7 @@ internal sealed class AttemptMaker(
 {
     private readonly LogThrottle _notes = new(time);
 
-    /// <summary>Set before the first attempt.</summary>
+    /// <summary>Finds out whether attempts fail because of this node. Set before the first attempt.</summary>
     public IAttemptWatch? Watch { get; set; }
 
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
@@ -36,6 +36,8 @@ internal sealed class AttemptMaker(
     public async ValueTask<SendOutcome> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
     {
         var permit = new SendPermit(ticket, check, time);
+
+        // AcquireAsync returns null if the request may be sent, and otherwise the outcome of the unsent attempt.
         var outcome = await permit.AcquireAsync(stopping) ?? await CallAsync(permit, stopping);
         await SettleAsync(permit, outcome, stopping);
 
@@ -149,7 +151,8 @@ internal sealed class AttemptMaker(
 
     private void Measure(TaskRecord record, SendOutcome.Made made)
     {
-        // If its queue held the run back, the lateness counts from its turn. With if_past, it counts from the create.
+        // A run in a queue, or after another run, may have to wait, so its lateness counts from its claim. With
+        // if_past = run, a task can be due before it was created. The lateness then counts from the create.
         var run = record.Run!;
         var followsOtherRun = run.AfterRun.Length > 0;
         var followsOnlyClock = record.Queue is null && !followsOtherRun;

@@ -17,8 +17,8 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 {
     private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
 
-    // Invariant: contains each target once that has waiting attempts and fewer in flight than its slots.
-    // It can have others, whose slots have fallen since.
+    // The targets in the order of their turns. Invariant: each target that has waiting attempts, and fewer in flight
+    // than its own limit (Slots), is here once. A target whose limit has fallen since it entered can be here too.
     private readonly Queue<CallbackTarget> _ring = new();
 
     // A large attempt takes several slots, so these can be negative.
@@ -69,7 +69,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             target.IsInRing = false;
 
             // Its first attempt may take any free slot. For more, it must hold fewer than are free, not counting the
-            // reserved quarter.
+            // reserved quarter (Kept). "Own" slots are those of the node, as opposed to the further slots for queues.
             var isWithinShare = target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept;
             var hasOwnSlot = _free > 0 && isWithinShare;
             if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot: _freeForQueues > 0, out ticket))
