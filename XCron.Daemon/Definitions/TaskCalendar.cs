@@ -29,6 +29,8 @@ internal static class TaskCalendar
         terms = null;
         if (task.IsSet(TaskFields.WorkingDays))
             return NeedsCalendar(TaskFields.WorkingDays);
+
+        // A request that gives the default of day_off stores nothing, so only Has finds it.
         return task.IsSet(TaskFields.DayOff) || task.Has(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff) : null;
     }
 
@@ -53,17 +55,20 @@ internal static class TaskCalendar
     /// </summary>
     /// <param name="task">The definition after the update.</param>
     /// <param name="record">The task before the update.</param>
+    /// <param name="keepsTimes">Whether the new expression is due at the same times as the old one.</param>
     public static void SetPlan(
-        UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid, CalendarTable calendars, long nowMs)
+        UpdateTask update, in TaskDraft task, TaskRecord record, bool keepsTimes, CalendarTable calendars, long nowMs)
     {
         // The old plan stays if the due times do. But start_at must stay too: if it moved from Wednesday to Monday, the
         // old plan would make up for Monday and Tuesday. Either plan is marked as outdated, so that the owner of the
         // task plans it again.
         var before = TaskDraft.Decode(record.DefinitionBytes);
-        var keepsPlan = isSameGrid && update.NextDueMs == record.NextDueMs
+        var keepsPlan = keepsTimes && update.NextDueMs == record.NextDueMs
             && task.IsSame(TaskFields.StartAt, in before);
         var plan = PlanRules.Outdate(keepsPlan ? record.Plan ?? new CalendarPlan() : task.Plan)!;
         update.Plan = plan;
+
+        // Only due times after StartMs count, so a new plan must start before the next due time.
         if (!keepsPlan)
             plan.StartMs = Math.Min(plan.StartMs, update.NextDueMs - 1);
         var after = record with
@@ -79,10 +84,10 @@ internal static class TaskCalendar
 
         // Tell the plan which run the task has had last, so that it is not repeated. An old plan with a mark says that.
         // Without a mark, a run of today may show only in the time that the task leaves out.
-        var hasSameTimes = task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
+        var hasSameFields = task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
             && task.IsSame(TaskFields.WorkingDays, in before);
         var hasNoMark = record.Plan is null or { UsedMark: 0 };
-        var passedOverMs = hasSameTimes && hasNoMark ? PassedOverMs(record, calendars, nowMs) : 0;
+        var passedOverMs = hasSameFields && hasNoMark ? PassedOverMs(record, calendars, nowMs) : 0;
         var hasHadTodaysRun =
             passedOverMs != 0 && planner.Zone.DateOf(passedOverMs) == planner.Zone.DateOf(nowMs);
         if (hasHadTodaysRun)
@@ -91,7 +96,7 @@ internal static class TaskCalendar
             plan.UsedMark = CalendarPlanner.Of(record, calendars)?.Schedule.MarkOf(passedOverMs)
                 ?? planner.MarkWithoutCalendar(passedOverMs);
         }
-        else if (hasSameTimes && !keepsPlan)
+        else if (hasSameFields && !keepsPlan)
         {
             // The new plan takes over what the task has used. A task that had no calendar has no marks yet.
             plan.UsedMs = record.Plan?.UsedMs ?? new RecordAccount(record).PassedDueMs;

@@ -93,6 +93,7 @@ internal static class Daemon
         }
         catch (Exception failure) when (failure is not LogDamagedException)
         {
+            // With an exit code, ServeAsync has returned, so the failure came while the node was being shut down.
             if (exitCode is null)
                 logger.CannotStart(DeniedAccess.Explain(failure, options.RaftDir));
             else
@@ -144,6 +145,8 @@ internal static class Daemon
             if (damageToThrow is null)
             {
                 logger.Ready();
+
+                // This returns only if the node leaves its cluster. A stop or a failure throws.
                 await host.EndsAsync().WaitAsync(stopping);
                 exitCode = null;
             }
@@ -183,7 +186,7 @@ internal static class Daemon
         }
         catch (OutOfMemoryException failure)
         {
-            // Stopping in order needs memory too. A process that hangs in it would not be restarted.
+            // A graceful stop needs memory too. A process that hangs in it would not be restarted.
             Environment.FailFast("xcron has run out of memory.", failure);
         }
         catch (Exception failure)

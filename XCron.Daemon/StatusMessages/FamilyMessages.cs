@@ -11,6 +11,7 @@ namespace XCron.Daemon.StatusMessages;
 internal static class FamilyMessages
 {
     /// <summary>Null for a finding of another kind.</summary>
+    /// <param name="names">The first tasks of the finding, as a list for the body of the message.</param>
     public static Message? Of(Finding found, Wording names, Zone zone) => found.Kind switch
     {
         FindingKinds.RunsRetrying => OfRetrying(found, zone),
@@ -76,6 +77,7 @@ internal static class FamilyMessages
             ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
             : new("further tasks", "其他任务");
 
+    /// <summary>Null also for <see cref="Finding.Rest"/>, which counts what other findings had no place for.</summary>
     private static FoundTask? OnlyTaskOf(Finding found) =>
         !found.Rest && found.Tasks?.ToArray() is [var only] ? only : null;
 
@@ -90,11 +92,16 @@ internal static class FamilyMessages
         var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
         var endpoint = PlainText.Of(found.Endpoint ?? "");
         var error = PlainText.Of(found.Detail ?? "").TrimEnd('.');
-        Wording? cause = endpoint.Length == 0 ? null
-            : error.Length == 0 ? new($"They wait for {endpoint}.", $"它们在等待 {endpoint}。")
-            : new(
-                $"The last attempt at {endpoint} failed: {error}.",
-                $"对 {endpoint} 的最近一次尝试失败：{StoredErrors.InChinese(error)}。");
+        Wording? cause = null;
+        if (endpoint.Length > 0)
+        {
+            cause = error.Length == 0
+                ? new Wording($"They wait for {endpoint}.", $"它们在等待 {endpoint}。")
+                : new Wording(
+                    $"The last attempt at {endpoint} failed: {error}.",
+                    $"对 {endpoint} 的最近一次尝试失败：{StoredErrors.InChinese(error)}。");
+        }
+
         Wording next = found.Sparing
             ? new(
                 "xcron is sparing the service, and speeds up as retries succeed.",
@@ -143,6 +150,8 @@ internal static class FamilyMessages
                 "它们的时间即将用尽，已用尽的在恢复时不会发送。")
             : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
         var isByRestore = found.Detail == TaskWords.PausedByRestore;
+
+        // The detail of a paused task is the note of its pause. Somebody should read it before resuming the task.
         var hasNotes = found.Tasks?.Any(static task => task.Detail is not null) == true;
         var command = isByRestore || hasNotes ? null : CommandOf(found, OtherActions.ResumeAll);
         Wording advice = isByRestore

@@ -35,9 +35,11 @@ internal sealed class CreateTaskEndpoint(
                 ?? ChangeNote.Take(ref json, out note);
             if (error is not null)
                 return error;
+
+            // TryRead returns false only if the request has dry_run. It puts the error of a bad request into the batch.
             if (!_flow.TryRead(json, batch))
             {
-                // The request has dry_run. A dry run does not go through the log, so this node must catch up first.
+                // A dry run does not go through the log, so this node must catch up first.
                 if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
                     return WriteOutcome.NoMajority;
                 isDryRun = true;
@@ -61,6 +63,7 @@ internal sealed class CreateTaskEndpoint(
 
     private static Task RespondAsync(HttpContext context, Guid requestId, CreateOutcome created, bool isDryRun)
     {
+        // Usually the response has only the id of the new task, and is written without a response object.
         if (created.IsPlain && !isDryRun)
             return ResponseWriter.CreatedAsync(context, requestId, created.Task);
         var response = created.ToResponse();

@@ -72,6 +72,8 @@ internal static class BackupCommand
                 CommandException => error.Message,
                 InvalidDataException => $"the node sent no whole backup: {error.Message}",
                 UnauthorizedAccessException => $"cannot write {path}: you may not create files in its directory",
+
+                // .NET appends " : 'PATH'" to the reason. This cuts it off.
                 _ => $"cannot write {path}: {error.Message.Split(" : '")[0]}",
             };
             var cause = error as CommandException;
@@ -142,7 +144,7 @@ internal static class BackupCommand
             await cli.ConfirmAsync(
                 $"The cluster has no tasks, but {path} has {old}. Replace it?",
                 path,
-                () => Task.FromResult(File.GetLastWriteTimeUtc(path) == written));
+                isUnchanged: () => Task.FromResult(File.GetLastWriteTimeUtc(path) == written));
         }
 
         return true;

@@ -20,6 +20,10 @@ internal static partial class WrittenDates
     private const string Day = "(?<day>[0-9]{1,2})";
     private const string Weekday = @"( *\(?((mon|tue|wed|thu|fri|sat|sun)[a-z]*|(周|週|星期).)[),]?)?";
 
+    /// <summary>
+    /// Matches 2026-10-01, 2026年10月1日, 20261001, 1.10.2026, 1st Oct 2026 and Oct 1, 2026, in this order. The time of
+    /// midnight may follow, such as "T00:00:00Z" or " 12:00 AM".
+    /// </summary>
     private const string FullDate =
         $"(?<![0-9])({Year}[-/.]{Month}[-/.]{Day}|{Year} ?年 ?{Month} ?月 ?{Day}( ?[日号])?"
         + $@"|(?<year>(19|2[0-9])[0-9][0-9])(?<month>[0-9][0-9])(?<day>[0-9][0-9])|{Day}\.{Month}\.{Year}"
@@ -47,7 +51,7 @@ internal static partial class WrittenDates
     /// <summary>The days of a text that has one date or range, and no other number.</summary>
     public static DaySpan? Only(string text) =>
         Find(text, out var found) is null && found is [var one]
-        && Rest().IsMatch(text[..one.Start]) && Rest().IsMatch(text[one.End..])
+        && Padding().IsMatch(text[..one.Start]) && Padding().IsMatch(text[one.End..])
             ? one.Days
             : null;
 
@@ -100,14 +104,17 @@ internal static partial class WrittenDates
     [GeneratedRegex(FullDate, AnyCase)]
     private static partial Regex Date();
 
+    /// <summary>What makes a range of the date before it, such as "..2026-10-07", " to 10/7" or "至7日".</summary>
     [GeneratedRegex(
         $@"\G{Weekday}\s*{RangeSign}{Weekday}\s*({FullDate}|({Month}月)?{Day}[日号]|{Month}[-/]{Day}(?![-/:0-9]))",
         AnyCase)]
     private static partial Regex RangeEnd();
 
+    /// <summary>What may stand before or after a single date: spaces, single quotes and a weekday.</summary>
     [GeneratedRegex($"^[ ']*{Weekday}[ ']*$", AnyCase)]
-    private static partial Regex Rest();
+    private static partial Regex Padding();
 
+    /// <summary>A date such as 01/02/26, in which it is not clear which number is the month.</summary>
     [GeneratedRegex("(?<![0-9])[0-9]{1,2}[-/.][0-9]{1,2}[-/.][0-9]{2,4}")]
     private static partial Regex Undecided();
 }

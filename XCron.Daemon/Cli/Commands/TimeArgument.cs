@@ -32,6 +32,9 @@ internal static class TimeArgument
         var time = TimeParser.Parse(Encoding.UTF8.GetBytes(cli.Get(option) ?? ""), cli.Times.Now.UnixMs);
         if (time is not { Form: TimeForm.LocalDate, UnixMs: >= 0 and <= UnixTime.LastMs })
             return null;
+
+        // For a LocalDate, UnixMs is the written time as if it were UTC. InZone places it in the task's zone, and
+        // Times.Find in the zone of this machine.
         if (time.InZone(zone) is var there && there.UnixMs != cli.Times.Find(time.UnixMs)?.UnixMs)
         {
             cli.Terminal.Warn(
@@ -54,10 +57,13 @@ internal static class TimeArgument
     private static Moment Read(Invocation cli, Option<string> option, string given)
     {
         var now = cli.Times.Now;
-        var text = DateOf(given) is { } date ? $"{date:O} 00:00"
-            : TimeOnly.TryParseExact(given, ["H:mm", "H:mm:ss"], CultureInfo.InvariantCulture, default, out var clock)
-                ? string.Create(CultureInfo.InvariantCulture, $"{cli.Times.Format(now, "yyyy-MM-dd")} {clock:HH:mm:ss}")
-            : given;
+
+        // A date alone means its midnight, and a time of day alone means today.
+        var text = given;
+        if (DateOf(given) is { } date)
+            text = $"{date:O} 00:00";
+        else if (TimeOnly.TryParseExact(given, ["H:mm", "H:mm:ss"], CultureInfo.InvariantCulture, default, out var at))
+            text = string.Create(CultureInfo.InvariantCulture, $"{cli.Times.Format(now, "yyyy-MM-dd")} {at:HH:mm:ss}");
         var time = TimeParser.Parse(Encoding.UTF8.GetBytes(text), now.UnixMs);
 
         // Nobody who types "30" means the first minute of 1970.
@@ -68,6 +74,7 @@ internal static class TimeArgument
 
         return new Moment(time.Form switch
         {
+            // The parser has read "2h" as two hours from now. Here it means two hours ago.
             TimeForm.Delay when given[0] is not ('+' or '-') => now.UnixMs - (time.UnixMs - now.UnixMs),
             TimeForm.LocalDate => cli.Times.Find(time.UnixMs)?.UnixMs ?? throw CommandException.Usage(
                 $"{option.Name} is a local time, but {cli.Times.Problem}. Correct TZ, or add a zone to the time"),

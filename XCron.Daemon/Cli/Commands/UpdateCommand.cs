@@ -46,6 +46,7 @@ internal static class UpdateCommand
 
     private static async Task<int> UpdateAllAsync(Invocation cli)
     {
+        // --url names a node. Without --callback-url, the user may have meant it as the URL of the callback.
         cli.MayMeanCallback = cli.Get(Url) is null;
         var fields = TaskOptions.FieldsOf(cli, cli.Get(Url));
         var body = await TaskOptions.ReadBodyAsync(cli);
@@ -55,15 +56,16 @@ internal static class UpdateCommand
         // The field callback is always there, even if it is empty. The command needs either fields or --rewind.
         var hasFields = fields.Count > 1 || fields["callback"]!.AsObject().Count > 0 || body is not null
             || cli.Get(Unset) is [_, ..];
-        if (hasFields == cli.Get(Rewind))
+        var rewinds = cli.Get(Rewind);
+        if (hasFields && rewinds)
+            throw CommandException.Usage("--rewind takes no other change");
+        if (!hasFields && !rewinds)
         {
             throw CommandException.Usage(
-                hasFields
-                    ? "--rewind takes no other change"
-                    : "there is nothing to change; use an option such as --schedule or --callback-url");
+                "there is nothing to change; use an option such as --schedule or --callback-url");
         }
 
-        // A misspelt name changes nothing.
+        // All tasks are looked up first, so that a misspelt name changes none of them.
         var tasks = new List<TaskResponse>();
         foreach (var name in cli.Get(Tasks)!)
             tasks.Add((await cli.Api.FindTaskAsync(name)).Data);
@@ -129,6 +131,7 @@ internal static class UpdateCommand
 
     private static async Task UpdateAsync(Invocation cli, TaskResponse task, string request)
     {
+        // The request is a JSON object. This adds dry_run before its closing brace.
         var plan = await SendAsync(cli, $"{request[..^1]},\"dry_run\":true}}", isDryRun: true);
         foreach (var change in plan.Data.Changes ?? [])
             new PlanView(cli).Show(change);

@@ -21,11 +21,13 @@ internal sealed record Setting(string Path, RawValue Value, SettingOrigin Origin
     {
         SettingOrigin.Environment => key.Variable,
         SettingOrigin.CommandLine => key.Option,
+
+        // The key belongs to no section, but this setting was written in one.
         _ when key.Section.Length == 0 && Path.Contains('.') => $"{key.Name}, above the first [section]",
         _ => key.Label,
     };
 
-    /// <summary>Whether this is a field of a table that stands where the value of the key must be.</summary>
+    /// <summary>Whether this stands in a table under the key, as x does in <c>api_keys = { x = 1 }</c>.</summary>
     public bool IsWithin(ConfigurationKey key) => Path.StartsWith($"{key.Path}.", StringComparison.Ordinal);
 
     /// <summary>The name in messages, such as "http_prot" or "[peer] slef".</summary>
@@ -104,7 +106,10 @@ internal sealed partial class TomlSettings
 {
     private const int MaxErrors = 20;
 
-    /// <summary>"${" can be a part of these. Only a value that is nothing but a variable is replaced.</summary>
+    /// <summary>
+    /// The settings whose values may contain "${" as plain text. In them, a variable is replaced only if it is the
+    /// whole value: "${SECRET}" is replaced, and "a${b}c" stays.
+    /// </summary>
     private static readonly string[] Verbatim = ["peer.shared_secret", "client_secret", "log_url"];
 
     private readonly string _fileName;
@@ -237,6 +242,7 @@ internal sealed partial class TomlSettings
         var text = value.Value ?? "";
         return Verbatim.Contains(path) && !Variables.IsOne(text) ? text : Variables.Replace(text, name =>
         {
+            // A "${" that no name and "}" follow stays as it is.
             if (name is null)
                 return "${";
             if (_variables.GetValueOrDefault(name) is null or "")
@@ -282,8 +288,8 @@ internal static partial class EnvironmentSettings
     public const string FileVariable = Prefix + "CONF";
 
     /// <summary>
-    /// Returns the settings sorted by name, so that messages always have the same order. The variables of the command
-    /// line are not settings.
+    /// Returns the settings sorted by name, so that messages always have the same order. The variables that tell the
+    /// xcron command how to reach a node are not settings.
     /// </summary>
     public static IReadOnlyList<Setting> Read(IReadOnlyDictionary<string, string> environment) =>
     [

@@ -38,7 +38,11 @@ internal sealed class HistoryReader(HistoryWriter writer, TimeSpan timeLimit, Ti
         }
     }
 
-    /// <summary>Runs work that calls <see cref="Read"/>, unless too many searches take too long.</summary>
+    /// <summary>
+    /// Runs work that calls <see cref="Read"/>. It waits up to twice the time limit for other searches to make room,
+    /// and then up to three times the limit for the work. After that it returns without an error, and work that has
+    /// begun goes on.
+    /// </summary>
     public async Task SearchAsync(Action work, CancellationToken cancellationToken)
     {
         if (!await _searches.WaitAsync(2 * timeLimit, cancellationToken))
@@ -70,6 +74,7 @@ internal sealed class HistoryReader(HistoryWriter writer, TimeSpan timeLimit, Ti
     {
         try
         {
+            // All stops at the first false.
             _ = writer.Store.Read(file, query).All(take);
             return null;
         }
@@ -119,7 +124,7 @@ internal sealed class HistoryReader(HistoryWriter writer, TimeSpan timeLimit, Ti
             var matches = query.Matches(row);
 
             // A match beyond the limit begins the next page. If time runs out, that page begins with the next older
-            // row.
+            // row. The store can also return rows newer than query.Until, and the next page must not go back to those.
             if (matches && page.Rows.Count == limit)
                 page.Next = Position.Of(row);
             else if (matches)

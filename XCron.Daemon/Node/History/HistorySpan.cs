@@ -12,7 +12,7 @@ internal readonly record struct Position(long Term, long Entry, int Ordinal) : I
 {
     public static readonly Position Last = new(long.MaxValue, 0, 0);
 
-    /// <summary>Behind all earlier rows, and before this one.</summary>
+    /// <summary>The position just before this one. No earlier row comes after it.</summary>
     public Position Before => this with { Ordinal = Ordinal - 1 };
 
     public static bool operator <(Position left, Position right) => left.CompareTo(right) < 0;
@@ -27,7 +27,7 @@ internal readonly record struct Position(long Term, long Entry, int Ordinal) : I
 
     public static Position Max(Position one, Position other) => one > other ? one : other;
 
-    /// <summary>Behind all rows of this entry.</summary>
+    /// <summary>The position after all rows of this entry.</summary>
     public static Position EndOf(Term term, LogIndex index) => new(term.Value, index.Value, int.MaxValue);
 
     public static Position Of(HistoryRow row) => new(row.Term, row.Entry, row.Ordinal);
@@ -46,8 +46,8 @@ internal readonly record struct Position(long Term, long Entry, int Ordinal) : I
 /// <summary>A part of the log, of which somebody has all rows.</summary>
 /// <param name="After">Not included.</param>
 /// <param name="Until">Included.</param>
-/// <param name="SinceMs">No row before the span has ended later.</param>
-/// <param name="UntilMs">No row up to its end has ended later.</param>
+/// <param name="SinceMs">All rows up to the position After have ended by this time.</param>
+/// <param name="UntilMs">All rows up to the position Until have ended by this time.</param>
 /// <param name="OldestMs">No row in it has an earlier <see cref="HistoryQuery.TimeOf"/>.</param>
 internal readonly record struct HistorySpan(Position After, Position Until, long SinceMs, long UntilMs, long OldestMs)
 {
@@ -95,6 +95,7 @@ internal sealed record HistoryPiece(HistorySpan Span, ReadOnlyMemory<byte> Rows)
         : part == Span ? this
         : new(part, Rows[BytesUpTo(part.After)..BytesUpTo(part.Until)]);
 
+    /// <summary>How many bytes at the start of Rows hold the rows up to and including this position.</summary>
     private int BytesUpTo(Position last)
     {
         var rows = new WireReader(Rows.Span);

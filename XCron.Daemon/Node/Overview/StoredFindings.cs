@@ -83,7 +83,7 @@ internal static class StoredFindings
 
         // Since AllProblemsAlert, a team learns about its own tasks from shares. Before, they are filtered out here.
         if (visible is null && !version.Has(Rule.AllProblemsAlert))
-            visible = ShareIn07(found, team);
+            visible = PartOfTeamIn07(found, team);
         return visible is null ? null : new(incident) { Detail = DetailOf(visible) };
     }
 
@@ -92,12 +92,14 @@ internal static class StoredFindings
     {
         FindingKinds.DataLost => new() { Kind = found.Kind },
         FindingKinds.WritesRefused or FindingKinds.WritesFailing => found with { Name = null },
+
+        // The count includes the runs of other teams.
         FindingKinds.Outage => found with { Count = 0 },
         _ => null,
     };
 
     /// <summary>Until every member has 0.8, a team gets its part of the incident that is for everybody.</summary>
-    private static Finding? ShareIn07(Finding found, NamePrefix team)
+    private static Finding? PartOfTeamIn07(Finding found, NamePrefix team)
     {
         if (found is { Kind: FindingKinds.BackfillStopped, Backfill: { Step: { } step } backfill }
             && !team.Covers(step))

@@ -82,9 +82,9 @@ internal sealed record TaskRecord
     public CalendarPlan? Plan { get; init; }
 
     /// <summary>
-    /// A copy of the <see cref="ScheduledFailure"/>, if the history does not show that failure. That happens if the run
-    /// is forgotten or open again, if an earlier time has a newer result, or if the run's row has lost its log.
-    /// Otherwise null.
+    /// A copy of the <see cref="ScheduledFailure"/> if the end of the history does not show it, and otherwise null. For
+    /// example, Tuesday has failed, and then a retry of Monday succeeds. A copy is also kept if the failed run is open
+    /// again or was dropped from the history, or if its row has lost the worker's log, which only the newest row keeps.
     /// </summary>
     public FinishedRun? KeptFailure { get; init; }
 
@@ -400,7 +400,8 @@ internal sealed record TaskRecord
 
     /// <summary>
     /// A run that keeps the task from being deleted, because a worker has it or may have it. Before
-    /// <see cref="Rule.JobsInDoubt"/>, only a run that a worker has counts.
+    /// <see cref="Rule.JobsInDoubt"/>, only a run that a worker has counts. Any such run will do, so the end of an
+    /// outage, which only moves their expiry, does not matter.
     /// </summary>
     public OpenRun? FindJobAtWork(ClusterVersion version) =>
         version.Has(Rule.JobsInDoubt) ? Runs.FindAtWork() : Runs.FindFirstToExpire(outageEndMs: 0);

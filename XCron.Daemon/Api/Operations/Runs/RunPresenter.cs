@@ -64,6 +64,8 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
             { Status: RunStatus.Skipped, Work: Work.None } => Work.NotStarted.Name(),
             _ => run.Work.Name(),
         },
+
+        // A row of several skipped times can have the mark although only one of them was dismissed.
         Dismissed = run is { IsDismissed: true, Missed: <= 1 },
         WorkDetail = ResponseValue.OrNull(run.WorkDetail),
         Missed = run.Missed,
@@ -110,6 +112,9 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     {
         var last = run.LastAttempt;
         var isBetweenAttempts = !run.IsUnderWay;
+
+        // During an attempt, the node is that of the long job if there is one, and otherwise the one that has claimed.
+        var nodeId = isBetweenAttempts ? (last?.NodeId ?? 0) : (run.Job?.NodeId ?? run.ClaimedBy.Node.Value);
         return Link(name, new RunResponse
         {
             RunId = RunId.Format(task, run.Sequence),
@@ -125,8 +130,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
             ErrorKind = StoredErrors.KindOf(last?.Error),
             Address = ResponseValue.OrNull(last?.Address ?? ""),
             Answer = ResponseValue.OrNull(last?.Answer ?? ""),
-            Node = NameOf(
-                new NodeId(isBetweenAttempts ? last?.NodeId ?? 0 : run.Job?.NodeId ?? run.ClaimedBy.Node.Value)),
+            Node = NameOf(new NodeId(nodeId)),
             AcceptTime = Moment.OrNull(run.Job?.AcceptedMs ?? 0),
             HeartbeatTime = Moment.OrNull(run.Job?.LastReportMs ?? 0),
             Progress = run.Job?.Progress,

@@ -78,7 +78,8 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         var after = record;
         if (update is not null)
         {
-            // If the task runs before the batch is applied, the log sees that from UsedMs, and uses no due time twice.
+            // UsedMs is the last due time that the task has used so far. If it uses another one before the batch is
+            // applied, BatchHandler sees the difference, and lets no due time be used twice.
             update.UsedMs = update.ReplacesDue ? new RecordAccount(record).LastDueMs : 0;
             steps.Add(new TaskCommand { Update = update });
             after = UpdateTaskHandler.Preview(record, update, state.Tasks.Version);
@@ -95,6 +96,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         }
         else if (takesPauseBack && after.Phase == TaskPhase.Paused)
         {
+            // The command must have the stored revision, by which BatchHandler sees whether the task has changed since.
             var resume = TaskResume.Make(after with { Revision = record.Revision }, state, settings).Command;
             steps.Add(new TaskCommand { Resume = resume });
             after = after with { Phase = TaskPhase.Scheduled };

@@ -13,6 +13,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 internal sealed class TargetWindow(int slots)
 {
     private const int MaxSize = 8192;
+
+    /// <summary>A window grows by this many times its free places: one of 128 with 64 free grows to 320.</summary>
     private const int Growth = 3;
 
     /// <summary>While other ready queues have tasks, the window may grow by this for each ms of a write.</summary>
@@ -24,7 +26,8 @@ internal sealed class TargetWindow(int slots)
     private int _size = 2 * slots;
     private bool _isFull;
 
-    // The shortest recent time from a turn to the end of its claim. The first value is so high that it limits nothing.
+    // The shortest recent time from a turn to the end of its claim. Until one is measured, it is so long that
+    // RunsPerMs times this exceeds MaxSize, and so limits nothing.
     private long _fastestMs = MaxSize;
     private long _fastestUntilMs;
 

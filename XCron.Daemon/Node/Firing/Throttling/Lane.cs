@@ -13,12 +13,16 @@ internal sealed class Lane(CallbackEndpoint endpoint, LaneKind kind, Retries? re
 
     public LaneKind Kind => kind;
 
-    /// <summary>Null unless the attempts are retries or last attempts.</summary>
+    /// <summary>What a queue's two lanes of the kinds Retry and Last share. Null for the other kinds.</summary>
     public Retries? Retries => retries;
 
+    /// <summary>Whether it is a lane of the kind Retry or Last, even if it is empty.</summary>
     public bool HasRetries => retries is not null;
 
-    /// <summary>Whether its requests time out. All such lanes of a host share half of the slots.</summary>
+    /// <summary>
+    /// Whether its requests time out. All such lanes of a host share half of the slots. Timeouts of retries count only
+    /// for the lanes of retries, because a run that hangs again and again says nothing about new runs.
+    /// </summary>
     public bool Hangs => (HasRetries ? endpoint.AllRequests : endpoint.WithoutRetries).Hangs;
 
     /// <summary>The attempts that wait or are in flight.</summary>
