@@ -28,7 +28,9 @@ internal static class BackupLines
     public const string FirstKey = "format";
     public const string LastKey = "end";
 
-    /// <summary>Only the responses of the API have this field.</summary>
+    /// <summary>
+    /// Only the responses of the API have this field. It shows that an error was saved in place of the backup.
+    /// </summary>
     public const string ResponseKey = "uuid";
 
     // The field that only the lines of one kind have. Its value is an object.
@@ -54,6 +56,7 @@ internal static class BackupLines
         {
             for (json.Read(); json.Read() && json.TokenType == JsonTokenType.PropertyName; json.Skip())
             {
+                // The reader is a struct, so this copy stays at the name while json moves on to the value.
                 var name = json;
                 json.Read();
                 if (KeyOf(ref name, ref json) is { } key)

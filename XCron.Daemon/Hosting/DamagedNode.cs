@@ -65,10 +65,14 @@ internal static class DamagedNode
             return Failed;
         }
 
-        MonitorEndpoints.Map(app, options.Get(Settings.MonitorPort), static () => null, () => quarantine.WhyNotReady);
+        MonitorEndpoints.Map(
+            app, options.Get(Settings.MonitorPort), reasonNotLive: static () => null,
+            reasonNotReady: () => quarantine.WhyNotReady);
         systemd.Follow(() => quarantine.WhyNotReady);
         return await watch.WatchWhileAsync(
-            () => WaitAsync(app, quarantine, logger), newer => secrets.Replace(newer.SharedSecrets), static () => { },
+            serve: () => WaitAsync(app, quarantine, logger),
+            apply: newer => secrets.Replace(newer.SharedSecrets),
+            onSignal: static () => { },
             logger);
     }
 

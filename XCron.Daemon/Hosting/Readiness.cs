@@ -22,7 +22,7 @@ internal sealed class Readiness(
     private const string Starting = "starting";
     private const string DiskHangs = "the disk hangs: writes to the log do not finish";
 
-    private static readonly TimeSpan LoopStandsStill = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LoopStuckAfter = TimeSpan.FromSeconds(10);
 
     /// <summary>A start or an election takes less time, and is not worth a warning.</summary>
     private static readonly TimeSpan ReportedAfter = TimeSpan.FromSeconds(5);
@@ -37,7 +37,9 @@ internal sealed class Readiness(
         set => _stage = value;
     }
 
-    /// <summary>Whether this node has just read its own renewal in the log. If not, its state can be stale.</summary>
+    /// <summary>
+    /// Whether this node has just read the renewal of its own session in the log. If not, its state can be stale.
+    /// </summary>
     public bool IsUpToDate => lease.MaySend;
 
     /// <summary>Whether a majority can count on this node. It can, even if the node sends no callbacks.</summary>
@@ -56,8 +58,8 @@ internal sealed class Readiness(
         if (_stage is not null)
             return null;
 
-        var standing = time.GetElapsedTime(firing.Figures.LastTurnTimestamp);
-        return standing > LoopStandsStill ? $"the timing loop has been stuck for {standing.TotalSeconds:0} s" : null;
+        var sinceTurn = time.GetElapsedTime(firing.Figures.LastTurnTimestamp);
+        return sinceTurn > LoopStuckAfter ? $"the timing loop has been stuck for {sinceTurn.TotalSeconds:0} s" : null;
     }
 
     public string? ReasonNotReady()
@@ -115,7 +117,8 @@ internal sealed class Readiness(
 
     /// <summary>
     /// Why a node without shards is not ready. Null if it is drained, or has yielded its shards because it cannot reach
-    /// a service: it is then still their home. Both are ready, so that a rolling restart goes on.
+    /// a service. Both are ready, so that a rolling restart goes on. The home of a shard is the session that would own
+    /// it if none had yielded.
     /// </summary>
     private string? WhyWithoutShards(Ownership owners) =>
         owners.Find(self.Node) is { IsDrained: true } || owners.Homes.Contains(self) ? null

@@ -9,7 +9,8 @@ namespace XCron.Daemon.Schedules;
 /// </summary>
 internal static class ChineseWords
 {
-    // W knows no holidays, which the word for "working day" alone would suggest.
+    // The W of "15W" knows no holidays, which the word for "working day" alone would suggest. So this adds "Monday to
+    // Friday".
     private const string Workday = "工作日（周一至周五）";
 
     private static readonly string[] Weekdays = ["周日", "周一", "周二", "周三", "周四", "周五", "周六", "周日"];
@@ -24,7 +25,11 @@ internal static class ChineseWords
         var words = string.Join('；', sentences.Distinct());
         if (rule is null || Outline.AreSaidByDays(lines, rule))
             return words;
-        return lines.Count == 1 ? words + OnDaysOff(rule.DayOff) : $"{words}；以上各项{OnDaysOff(rule.DayOff)[1..]}";
+        if (lines.Count == 1)
+            return words + OnDaysOff(rule.DayOff);
+
+        // The clause about days off follows "all of the above", so it loses the comma with which it begins.
+        return $"{words}；以上各项{OnDaysOff(rule.DayOff)[1..]}";
     }
 
     public static string OnDaysOff(DayOff dayOff) => dayOff switch
@@ -50,7 +55,10 @@ internal static class ChineseWords
                 _ => "小时",
             });
             hours = Windows(rhythm.Windows);
-            rest = rhythm.Start is { } start ? $"从 {start} 起，{every}一次" : hours.Length > 0 ? $"{every}一次" : every;
+            if (rhythm.Start is { } start)
+                rest = $"从 {start} 起，{every}一次";
+            else
+                rest = hours.Length > 0 ? $"{every}一次" : every;
         }
         else
         {
@@ -120,19 +128,26 @@ internal static class ChineseWords
             ? null
             : Join(Sets.Runs(Sets.Members(fields.Months), static month => $"{month} 月", "至 "));
 
-        // What comes before a day of the week, and before a day of the month.
+        // period comes before a day of the week: "每年 3 月", or nothing if years and months are not limited.
+        // month comes before a day of the month: "每月", "每年 3 月", or for several months "每年 3 月和 6 月的".
+        var isOneMonth = BitOperations.IsPow2((uint)fields.Months);
         var period = months is null ? years : Concat(years.Length == 0 ? "每年" : years, months);
-        var month = months is null ? $"{years}每月"
-            : BitOperations.IsPow2((uint)fields.Months) ? period : $"{period}的";
+        var ofGivenMonths = isOneMonth ? period : $"{period}的";
+        var month = months is null ? $"{years}每月" : ofGivenMonths;
         return outline.Days switch
         {
+            // "The first working day of each month", "every working day", and "every day".
             DayRule.All when rule is { Positions: [_, ..] positions } =>
                 $"{month}{Join(positions.Select(Position))}工作日",
             DayRule.All when rule?.DayOff == DayOff.Skip => $"{period}每个工作日",
             DayRule.All => $"{period}每天",
+
+            // "The 31st of each month (not in months without that day)", and "the 1st of each month".
             DayRule.OfMonth when months is null && fields.SkipsShortMonths =>
                 Concat(month, DaysOfMonth(fields), "（没有这一天的月份不执行）"),
             DayRule.OfMonth => Concat(month, DaysOfMonth(fields)),
+
+            // "Every Monday", "the 1st of each month and every Monday", and "the 13th of each month (only Fridays)".
             DayRule.OfWeek => DaysOfWeek(outline, $"{period}每", month),
             DayRule.Either => Concat(month, DaysOfMonth(fields), "以及", DaysOfWeek(outline, $"{period}每", month)),
             DayRule.Both => Concat(month, DaysOfMonth(fields), $"（仅限{DaysOfWeek(outline, "", "")}）"),

@@ -44,6 +44,7 @@ internal sealed class Outline
 
     public bool IsEveryMinute => _fields.Minutes == CrontabFields.AllSixty;
 
+    /// <summary>Whether the only second is 0. A field has one bit for each value, so this is bit 0 alone.</summary>
     public bool IsOnTheMinute => _fields.Seconds == 1;
 
     /// <summary>The whole hours that have times, such as 09:00 to 17:59; null if they are too scattered.</summary>
@@ -51,7 +52,10 @@ internal sealed class Outline
         ? [.. ranges.Select(static range => ($"{range.First:00}:00", $"{range.Last:00}:59"))]
         : null;
 
-    /// <summary>Which of the day fields limit the days, and how.</summary>
+    /// <summary>
+    /// Which of the day fields limit the days, and how. If a day must match only one field, and one of them has all
+    /// days, then every day matches.
+    /// </summary>
     public DayRule Days => (_fields.DaysOfMonth, _fields.DaysOfWeek, _fields.DayMatchesBoth) switch
     {
         (CrontabFields.AllDaysOfMonth, CrontabFields.AllDaysOfWeek, _) => DayRule.All,
@@ -68,6 +72,7 @@ internal sealed class Outline
     /// <summary>The weekdays that count once a month: the first to fifth, or the last as 0.</summary>
     public List<(int Nth, int Weekday)> MonthlyWeekdays =>
     [
+        // Each week has seven bits, from Sunday. For example, bit 8 is the second Monday.
         .. Sets.Members(WeekOfMonth is { } week ? (ulong)_fields.DaysOfWeek << 7 * week : _fields.Signs.Nth)
             .Select(static bit => (bit / 7 + 1, bit % 7)),
         .. Sets.Members(_fields.Signs.Last).Select(static day => (0, day)),
@@ -113,6 +118,7 @@ internal sealed class Outline
 
         if (Minutes.Count > 1)
         {
+            // The minutes 0, 20, 40 keep their step from one hour to the next. 0, 25, 50 keep it only within an hour.
             if (Sets.StepAround(Minutes, 60) is > 0 and var step)
                 return Over(Sets.Ranges(Hours), step, TimeUnit.Minute);
             return Minutes.Count > 2 ? Over(eachHour, Sets.StepOf(Minutes), TimeUnit.Minute) : null;

@@ -22,6 +22,8 @@ internal enum DayMark
 internal static partial class DayWords
 {
     private const RegexOptions AnyCase = WrittenDates.AnyCase;
+
+    // The edges of a word in Latin letters, and those of a cell, which separators, quotes or brackets enclose.
     private const string Start = "(?<![a-z])";
     private const string End = "(?![a-z])";
     private const string CellStart = @"(?<=(^|[\t,;|、:=/""'(\[【]|\s-)\s?\s?)";
@@ -55,12 +57,13 @@ internal static partial class DayWords
         var works = Working().IsMatch(text);
         if ((isOff && works) || Uncertain().IsMatch(Working().Replace(text, " ")))
             return DayMark.Unclear;
+        if (works)
+            return DayMark.Working;
+        if (isOff)
+            return DayMark.Off;
 
         // 调休 names both days of an exchange: the free weekday, and the weekend on which people work for it.
-        return works ? DayMark.Working
-            : isOff ? DayMark.Off
-            : days.IsWeekend && Exchange().IsMatch(text) ? DayMark.Unclear
-            : DayMark.None;
+        return days.IsWeekend && Exchange().IsMatch(text) ? DayMark.Unclear : DayMark.None;
     }
 
     /// <summary>Whether the text says "working day", and nothing else.</summary>
@@ -97,6 +100,7 @@ internal static partial class DayWords
             || int.Parse(digits.Value, CultureInfo.InvariantCulture) == value;
     }
 
+    /// <summary>"on", "off" or a Chinese word for them, at the beginning. "on leave" is no such mark.</summary>
     [GeneratedRegex(
         @"^[\s,;|、""'\[\]]*((?<working>on(?! (leave|holiday|vacation))|班|[补補上]班)|off|休)(?=$|[\s,;|、""'\[\]])",
         AnyCase)]
@@ -111,9 +115,11 @@ internal static partial class DayWords
         AnyCase)]
     private static partial Regex PartOfDay();
 
+    /// <summary>Words that say that no day is exchanged, such as 不调休. They are no mark.</summary>
     [GeneratedRegex("[不无無](需|用)?([调調]休|[补補]班)")]
     private static partial Regex NothingMoved();
 
+    /// <summary>Words for a day off, such as "closed", "non-working day" and 放假.</summary>
     [GeneratedRegex(
         @"[不非无無](需|用)?(上班|工作日?|交易日?|[开開][市盘盤]|[营營営][业業])|(?<!不)(放假|[补補]假(?!期)|休[息市假业業])"
         + $@"|(?<!\p{{L}})休(?!\p{{L}})|{Start}((non?|not( an?)?)[-_ ]?({WorkingKinds}([-_ ]?day)?|open)"
@@ -124,6 +130,7 @@ internal static partial class DayWords
     [GeneratedRegex(WorkingWords, AnyCase)]
     private static partial Regex Working();
 
+    /// <summary>Words that may change what a date means, such as "not", "except" and "cancelled".</summary>
     [GeneratedRegex(
         "班|不放?假|不休|非[节節假休]|取消|照常|正常|平日|工作|交易|除外"
         + $"|{Start}(not|no holiday|non[-_ ]?holiday|except|cancell?ed|observance|(re)?opens?|work|working|trading"
@@ -134,6 +141,7 @@ internal static partial class DayWords
     [GeneratedRegex(@"[调調][休班]|[补補](?!\p{L})")]
     private static partial Regex Exchange();
 
+    /// <summary>A duration in words, such as "for two days" and 三天.</summary>
     [GeneratedRegex("(?<!第)[两二三四五六七八九十]天|for (a|one|two|three) (week|day)s?(?<! day)", AnyCase)]
     private static partial Regex SeveralDays();
 

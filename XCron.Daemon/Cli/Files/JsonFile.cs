@@ -44,6 +44,8 @@ internal sealed class JsonFile
             }
 
             file.Fill(root, ref json);
+
+            // This throws if anything but comments and white space follows the object.
             json.Read();
         }
         catch (JsonException wrong)
@@ -72,7 +74,10 @@ internal sealed class JsonFile
         }
     }
 
-    /// <summary>The reader's message can quote the rest of the file, with its secrets.</summary>
+    /// <summary>
+    /// For a word without quotes, the reader's message can quote the rest of the file, with its secrets. So that
+    /// message is replaced. The reader counts lines from 0.
+    /// </summary>
     private static FileProblem ProblemOf(JsonException wrong)
     {
         var reason = wrong.Message.Contains("invalid JSON literal", StringComparison.Ordinal)

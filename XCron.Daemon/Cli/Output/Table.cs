@@ -1,6 +1,9 @@
 namespace XCron.Daemon.Cli.Output;
 
-/// <summary>Aligned columns. On a terminal they are cut to fit; in a pipe they are whole.</summary>
+/// <summary>
+/// Aligned columns. On a terminal they are cut to fit; in a pipe they are whole. Widths count the cells of a terminal:
+/// a letter takes one, and a Chinese character two.
+/// </summary>
 internal sealed class Table(params Column[] columns)
 {
     private const int Gap = 2;
@@ -12,7 +15,7 @@ internal sealed class Table(params Column[] columns)
 
     public bool IsEmpty => _rows.Count == 0;
 
-    public void Add(params Styled[] cells) => _rows.Add(cells);
+    public void Add(params Styled[] row) => _rows.Add(row);
 
     /// <summary>A column in which no row has text is left out, and a table without rows writes nothing.</summary>
     public void WriteTo(Terminal terminal)
@@ -26,12 +29,12 @@ internal sealed class Table(params Column[] columns)
         {
             var pieces = new List<Styled>();
             var padding = 0;
-            foreach (var (cell, width) in row.Zip(widths).Where(pair => pair.Second > 0))
+            foreach (var (value, width) in row.Zip(widths).Where(pair => pair.Second > 0))
             {
-                var text = Cells.Fit(cell.Text, width);
+                var text = Cells.Fit(value.Text, width);
                 if (text.Length > 0)
                 {
-                    pieces.AddRange(new string(' ', padding), cell.With(text));
+                    pieces.AddRange(new string(' ', padding), value.With(text));
                     padding = 0;
                 }
 

@@ -25,6 +25,8 @@ internal static class ContentCodings
             return body with { HasUnknownCoding = true };
 
         var bytes = body.Bytes.ToArray();
+
+        // Why the bytes are not the whole content, or null if they are. The first reason is kept.
         var why = body.WhyUnknown;
         try
         {
@@ -80,7 +82,10 @@ internal static class ContentCodings
         return unpacked.ToArray();
     }
 
-    /// <summary>"deflate" means the format of RFC 1950, but some servers leave out its header.</summary>
+    /// <summary>
+    /// "deflate" means the format of RFC 1950, but some servers leave out its header. That header names the method 8,
+    /// and its two bytes, read as one number, are a multiple of 31.
+    /// </summary>
     private static bool HasZlibHeader(byte[] packed) =>
         packed is [var method, var flags, ..] && (method & 0x0F) == 8 && ((method << 8) | flags) % 31 == 0;
 }

@@ -35,7 +35,8 @@ internal static class RestoredFailures
         var account = TaskAccount.WithoutFailureLog(successor, tables.Version);
 
         // Oldest run first. WithdrawEndedRun takes a run off the log of failures and the other lists of ended runs.
-        foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
+        var endedRuns = account.Runs.Select(static run => run.Ended).OfType<FinishedRun>();
+        foreach (var run in endedRuns.Reverse())
         {
             var isListedForSuccessor = log.Find(successor.Id, run.Sequence) is not null;
             var isListedForReplaced = log.Find(replaced, run.Sequence) is not null;
@@ -94,6 +95,8 @@ internal static class RestoredFailures
         {
             var time = account.At(timeMs);
             var nowMs = Math.Max(timeMs, tables.Changes.TimeMs);
+
+            // A time with its own body belongs to a manual run, and not to the schedule.
             if (time.HasOwnBody || !time.IsSettled)
                 continue;
             var isRepaired = tables.Failures.RepairedMs(settled.Id, timeMs) != 0;
@@ -163,6 +166,8 @@ internal static class RestoredFailures
         // If this failure made the task a failing one, an earlier unrepaired failure now takes that role.
         if (isOpenFailure)
             task = FailureRules.ReplaceDismissed(task);
+
+        // Carry finds the success in JustEnded, which must be empty again before the record is stored.
         task = Carry(tables, task);
         return task with
         {

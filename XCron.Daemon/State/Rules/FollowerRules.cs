@@ -58,9 +58,9 @@ internal static class FollowerRules
         if (followed is null && !new RecordAccount(follower).Remembers(run.ScheduledMs))
             return null;
 
-        var after = followed ?? follower;
-        var ledger = DebtRules.PassOn(follower with { Ledger = after.Ledger }, run, deadlineMs);
-        return after with { Revision = follower.Revision + 1, Ledger = ledger };
+        var latest = followed ?? follower;
+        var ledger = DebtRules.PassOn(follower with { Ledger = latest.Ledger }, run, deadlineMs);
+        return latest with { Revision = follower.Revision + 1, Ledger = ledger };
     }
 
     /// <summary>Whether a time is within the follower's start_at, end_at and max_runs.</summary>
@@ -169,6 +169,8 @@ internal static class FollowerRules
         var sequence = kind switch
         {
             RunKind.RepetitionOfBackfill => ended.Sequence,
+
+            // A repetition is always numbered by the rule IdsOfTimes, whatever version the cluster has.
             RunKind.Repetition => RunSequences.OfRepetition(follower.Task, timeMs, nowMs, Rule.IdsOfTimes.Since),
             _ => timeMs,
         };

@@ -167,6 +167,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
+
+        // A time that is still to come can be dismissed only with in_order, or with skip in a follower.
         var isFuture = request.ScheduledMs > state.NowMs;
         var mayDismissAhead = task.Ordering.DismissalStopsSending || (request.Skips && task.IsFollower);
         if (isFuture && !mayDismissAhead)
@@ -177,10 +179,12 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                     task.IsWatched ? ActionRefusals.DismissUntil : ActionRefusals.PauseInstead));
         }
 
-        // A task without done_within owes nothing, so only its runs can be dismissed. That needs a newer cluster
-        // version. If the task has had no failure, an upgrade would not help, so the error does not ask for one.
+        // A task without done_within owes nothing, so only its runs can be dismissed. This one has none.
         if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
+
+        // Dismissing the runs of such a task needs a newer cluster version. If the task has had no failure, an upgrade
+        // would not help, so the error does not ask for one.
         if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
             Rule.StoredDismissals, ActionRefusals.DismissingUnwatched, aborted) is { } tooOld)
             return task.HasAnyFailure ? tooOld : state.ErrorOf(ResultCode.NotWatched, request.Key)!;

@@ -36,7 +36,10 @@ internal sealed record TaskFilter
     private const uint TagKeyTag = (Tag.KeyFieldNumber << 3) | WireTag.Bytes;
     private const uint TagValueTag = (Tag.ValueFieldNumber << 3) | WireTag.Bytes;
 
-    /// <summary>If a definition is longer, most of it is the body, which is not searched.</summary>
+    /// <summary>
+    /// Up to this size, a quick check first looks for <see cref="Part"/> in all bytes of a definition. A longer
+    /// definition is mostly the body, which the filter need not search.
+    /// </summary>
     private const int MaxBytesSearchedWhole = 1024;
 
     // Whether Part has no colon. Such a part cannot match across the name and the value of a tag.
@@ -113,7 +116,7 @@ internal sealed record TaskFilter
     /// <summary>A <see cref="NamePattern"/>.</summary>
     public byte[]? Match { get; init; }
 
-    /// <summary>Shows which tasks are waiting for their queue. Required to filter by state.</summary>
+    /// <summary>The clock, which is required to filter by state: a task that is due can count as waiting.</summary>
     public TimeProvider? Time { get; init; }
 
     private bool NeedsDefinition => Type is not null || Queue is not null || NamePrefix is not null ||
@@ -256,7 +259,7 @@ internal sealed record TaskFilter
     {
         if (Tags.Count == 0)
             return false;
-        ReadTag(tag, out var key, out var value);
+        ReadKeyAndValue(tag, out var key, out var value);
         foreach (var asked in Tags)
         {
             if (key.SequenceEqual(asked.Name) && value.SequenceEqual(asked.Value))
@@ -268,7 +271,7 @@ internal sealed record TaskFilter
 
     private bool HasPart(ReadOnlySpan<byte> tag)
     {
-        ReadTag(tag, out var key, out var value);
+        ReadKeyAndValue(tag, out var key, out var value);
         if (TextPart.Has(key, Part) || TextPart.Has(value, Part))
             return true;
 
@@ -278,7 +281,8 @@ internal sealed record TaskFilter
             TextPart.Begins(value, Part.AsSpan(colon + 1));
     }
 
-    private static void ReadTag(ReadOnlySpan<byte> tag, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    private static void ReadKeyAndValue(
+        ReadOnlySpan<byte> tag, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         key = default;
         value = default;

@@ -177,8 +177,10 @@ internal sealed class ClaimBatcher(
     private bool WaitsForMemory(TaskRecord record, long nowMs)
     {
         var hasSeveralOwnRuns = record.Runs.CountUnderWay() > 1 && !record.Runs.HasAttemptToTakeOver(self);
-        return hasSeveralOwnRuns && options.IsSpaceScarce() && Outage.ExpiryOf(record) > nowMs;
+        return hasSeveralOwnRuns && options.IsSpaceScarce() && !HasExpiredJob(record, nowMs);
     }
+
+    private bool HasExpiredJob(TaskRecord record, long nowMs) => Outage.ExpiryOf(record) <= nowMs;
 
     /// <summary>
     /// A task that is sent at most once must write "sending" to the log before its request. If the attempt will get a
@@ -231,6 +233,7 @@ internal sealed class ClaimBatcher(
 
     private ISchedule? FindSchedule(TaskRecord record, in ScheduleTerms terms)
     {
+        // Only an interval uses this time: it counts from the task's first due time that has not started.
         var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
         return terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
     }
@@ -242,8 +245,9 @@ internal sealed class ClaimBatcher(
     /// </summary>
     private ClaimRun? PlanAsIfNotHeld(in PlannedTask task, DueTask turn, long nowMs)
     {
-        var wasHeld = turn.HeldSinceMs != 0 && turn.HeldSinceMs < nowMs;
-        var asOfThen = wasHeld ? PlanAsOf(task, turn.HeldSinceMs) : null;
+        // HeldSinceMs is when the task would have had its turn if its target had been free. It is not about a pause.
+        var hasWaitedForTarget = turn.HeldSinceMs != 0 && turn.HeldSinceMs < nowMs;
+        var asOfThen = hasWaitedForTarget ? PlanAsOf(task, turn.HeldSinceMs) : null;
         return asOfThen ?? PlanAsOf(task, nowMs);
     }
 

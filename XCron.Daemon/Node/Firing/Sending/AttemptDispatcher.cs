@@ -73,13 +73,15 @@ internal sealed class AttemptDispatcher(
     public long OldestWaitingMs()
     {
         const int MaxPostponed = 1000;
-        var first = _postponed.First(MaxPostponed);
+
+        // The candidates are the first postponed attempts, and the oldest waiting attempt of each lane.
+        var candidates = _postponed.First(MaxPostponed);
         lock (_gate)
-            _slots.AddFirst(first);
+            _slots.AddFirst(candidates);
 
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var oldestMs = 0L;
-        foreach (ref readonly var ticket in CollectionsMarshal.AsSpan(first))
+        foreach (ref readonly var ticket in CollectionsMarshal.AsSpan(candidates))
         {
             if (tasks.Find(ticket.Task) is not { } record || record.Runs.Find(ticket.RunSequence) is not { } run
                 || run.Attempt != ticket.Attempt)
@@ -123,6 +125,7 @@ internal sealed class AttemptDispatcher(
             CheckPostponed();
         lock (_gate)
         {
+            // Shed has the retries that stopped waiting for a slot because their endpoint began to hang.
             foreach (var ticket in _slots.Shed)
                 _ending.Add((ticket, new SendOutcome.GivenBack()));
             _slots.Shed.Clear();
@@ -179,6 +182,7 @@ internal sealed class AttemptDispatcher(
     {
         // An attempt needs about twice the size of its definition, because the connection needs buffers. Each slot
         // stands for an equal share of the memory. With shares of 1 MB, a definition of 1.5 MB takes 3 extra slots.
+        // An attempt of a queue with max_concurrent can also use the further slots that such queues share.
         var slots = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
         var extraSlots = 2L * definitionBytes * slots / options.MaxConcurrentBytes;
         lock (_gate)
@@ -235,6 +239,7 @@ internal sealed class AttemptDispatcher(
             StartRunner(_idleRunners.Pop(), ticket, target);
     }
 
+    /// <summary><c>start</c> is <c>Task.Run</c>, unless the pipeline was given another function.</summary>
     private void StartRunner(int runner, AttemptTicket ticket, CallbackTarget target) =>
         _runners[runner] = start(() => RunnerAsync(runner, ticket, target));
 
