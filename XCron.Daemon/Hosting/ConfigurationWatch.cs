@@ -37,15 +37,18 @@ internal sealed partial class ConfigurationWatch : IDisposable
     public Reloader Reloader { get; }
 
     /// <summary>
-    /// Makes SIGHUP harmless before and after the life of the watch. Call this first in the process. The handler is a
-    /// C function without effect, because .NET does not handle a signal that is ignored, as it is under nohup.
+    /// Makes SIGHUP harmless before and after the life of the watch. Call this first in the process.
     /// </summary>
+    /// <remarks>
+    /// It installs the C function getpid as a handler that does nothing. Ignoring the signal would not do, because .NET
+    /// never handles an ignored signal, and the watch would not get it. The handler also replaces nohup's "ignore".
+    /// </remarks>
     public static void SurviveHangUp()
     {
         if (OperatingSystem.IsWindows())
             return;
 
-        // Without the function, the handler is 0, which is the default action.
+        // If getpid is not found, the handler is 0, which means the default action.
         _ = NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out var handler);
         SetSignalAction(HangUp, handler);
     }

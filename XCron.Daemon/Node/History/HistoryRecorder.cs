@@ -37,7 +37,8 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private Position _command;
     private Author? _author;
 
-    // A renewal of this process is behind all that earlier processes have applied, so the replay has ended there.
+    // This process renews its session later in the log than anything that earlier processes have applied. So once such
+    // a renewal is applied, the replay has ended.
     private bool _hasAppliedOwnRenewal;
 
     // Invariant: the buffer has all rows of (_after, _until], and the first of them was made after _sinceMs.
@@ -47,6 +48,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
 
     // When an import last brought tasks whose earlier runs are not in this log, or 0.
     private long _importedMs;
+
     private long _waitingBytes;
     private Position _droppedUntil;
     private Position _restoredAt;
@@ -175,8 +177,9 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         var wasAsked = _asked.Remove((before.Id, run.Sequence), out var asked);
 
         // The row names who has asked for the run. It names who has asked to cancel it only if it ended as cancelled.
-        var isAsked = wasAsked && (!asked.Cancels || status == HistoryStatus.Cancelled);
-        Add(before, run, status, _author ?? (isAsked ? asked.Who : null));
+        // If a person's command ends the run at once, that person comes first.
+        var namesAsker = wasAsked && (!asked.Cancels || status == HistoryStatus.Cancelled);
+        Add(before, run, status, _author ?? (namesAsker ? asked.Who : null));
     }
 
     public void RunDropped(TaskRecord task, OpenRun run) => AddAbandoned(task, run, HistoryStatus.Cancelled);

@@ -12,6 +12,11 @@ namespace XCron.Daemon.Node.Overview;
 /// Lists future runs for the API, and counts them for the timeline. It computes the times only once for all tasks that
 /// have the same <see cref="ScheduleKey"/>. Thread-safe.
 /// </summary>
+/// <remarks>
+/// Two tasks with "@every 1h" are next due at 9:00:02 and 9:00:05. Both times fall into the same bucket of ten seconds,
+/// so the tasks share a key. The later times are computed for the first task, and shifted by three seconds for the
+/// second.
+/// </remarks>
 internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDisposable
 {
     /// <summary>Runs after this time are not counted.</summary>
@@ -136,11 +141,11 @@ internal sealed record DueQuery
     /// </summary>
     public List<long> TimesAfterFirst(SharedSchedule schedule)
     {
-        // The cursor of a future run holds its due time as a negative EndMs.
+        // The cursor of a future run holds its due time as a negative EndMs. RunCursor.OfDue says why.
         var previousPageEndMs = -(After?.EndMs ?? 0);
 
-        // The times are computed for one task, and shifted for the others. Those with the same interval can be up to a
-        // step later, so a time that is just too early for this task can be in the period for another.
+        // The times are computed for one task, and shifted for the others. These can be up to one bucket later, so a
+        // time that is just too early for this task can be in the period for another.
         var sinceMs = Math.Max(SinceMs, previousPageEndMs) - DueTable.StepMs;
         var later = new List<long>();
         schedule.SkipTo(sinceMs);
@@ -172,7 +177,10 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
 
     public long FirstMs { get; } = firstMs;
 
-    /// <summary>The current time of the schedule; 0 if there is none left.</summary>
+    /// <summary>
+    /// Where the walk stands: at a time of the schedule, or after <see cref="SkipTo"/> at the moment given there. 0 if
+    /// no time is left.
+    /// </summary>
     public long CurrentMs { get; private set; } = firstMs;
 
     /// <summary>Skips all times up to the given one.</summary>
@@ -228,7 +236,7 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
 /// <param name="Terms">The encoded type, expression and time zone from the beginning of the definition. They stay
 /// encoded, because decoding them for each task would be slow.</param>
 /// <param name="Next">The next time. For intervals, whose times differ between tasks, it is the number of the
-/// 10-second step that contains the time.</param>
+/// 10-second bucket that contains the time.</param>
 /// <param name="EndAtMs">The task's end_at, or 0 if it has none.</param>
 /// <param name="RunsLeft">How many runs max_runs still allows. long.MaxValue means no limit.</param>
 internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Next, long EndAtMs, long RunsLeft)
@@ -282,7 +290,8 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
 
         var encodedTerms = definition[..termsBytes];
 
-        // An interval has one of these two characters, as in "@every 1h" or "rate(1 hour)". So has "@daily".
+        // An interval has one of these two characters, as in "@every 1h" or "rate(1 hour)". "@daily" matches too. That
+        // does no harm, because tasks with the same cron line and the same bucket have the same times.
         var mayBeInterval = encodedTerms.ContainsAny("@("u8);
         return new ScheduleKey(
             encodedTerms.TryCopyTo(buffer) ? buffer.AsMemory(0, termsBytes) : encodedTerms.ToArray(),

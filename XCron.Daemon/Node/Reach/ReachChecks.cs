@@ -8,14 +8,17 @@ namespace XCron.Daemon.Node.Reach;
 
 /// <summary>The loop that decides what to probe and when. <see cref="Handover"/> gets the results.</summary>
 /// <remarks>
-/// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while the service is
-/// <em>disputed</em>, which means that some nodes reach it and others do not. A <em>survey</em> probes all services
-/// that tasks call. This node hands its shards only to nodes that have taken part in a survey, because they might miss
-/// other services. If the node missed a service before its restart, it first checks all services and makes a survey.
-/// <para>
-/// A node <em>misses</em> a service if it cannot reach it. A <em>suspect</em> is a service that waits for a check. A
-/// <em>taker</em> is a node that may have this node's shards.
-/// </para>
+/// An example names the words. A firewall keeps this node from the billing service, so the node <em>misses</em> it.
+/// <list type="number">
+/// <item>An attempt fails. Billing becomes a <em>suspect</em>, and waits for a <em>check</em>: a probe from every node.
+/// </item>
+/// <item>Node B reaches billing. So the service is <em>disputed</em>, and is checked again and again. B is a
+/// <em>better node</em>: it reaches what this node misses, and is not known to miss anything else.</item>
+/// <item>B might still miss another service. So a <em>survey</em> probes all services that tasks call.</item>
+/// <item>B reaches them all, and becomes a <em>taker</em>: it may have this node's shards.</item>
+/// </list>
+/// A node that missed a service before its restart first checks all services and makes a survey. All pauses are counted
+/// in <paramref name="second"/>, which tests shorten.
 /// </remarks>
 internal sealed class ReachChecks(
     ITaskReader tasks,
@@ -109,6 +112,8 @@ internal sealed class ReachChecks(
     {
         var service = suspect.Service;
         var sample = await probes.TakeAsync(service, hasFailed: suspect.Failures > 0, stopping);
+
+        // A sample that changes what is known may move shards. So it counts only if more probes confirm it.
         if (!handover.TryNote(service, sample))
             handover.Note(service, await probes.ConfirmAsync(service, sample, stopping));
     }

@@ -95,6 +95,8 @@ internal static class MissedSuccesses
         var debts = ledger.Debts.Select(debt => follower.Ledger!.Find(debt.ScheduledMs) is null
             ? debt with { Status = RunStatus.Skipped, Work = Work.Unknown }
             : debt);
+
+        // No command adds this row, so the task's open failure is brought up to date here, as it is after a command.
         var after = FailureRules.Carry(follower, follower.WithEnded(skip));
         return after with
         {

@@ -9,6 +9,10 @@ namespace XCron.Daemon.State.Rules;
 /// records Tuesday to Thursday as missed or settled. When the clock is right again, these rules make them ordinary
 /// future times. <c>DueRewind</c> proposes the update that applies them. Pure functions.
 /// </summary>
+/// <remarks>
+/// A time is <em>free</em> if it is at or before <see cref="Ledger.FreeUntilMs"/>. The task owes nothing for such a
+/// time. That is the harm of a wrong clock: if Tuesday is free already, nobody is told when Tuesday's run fails.
+/// </remarks>
 internal static class ClockRules
 {
     /// <summary>The clocks of two nodes can differ by this much without a jump.</summary>
@@ -39,7 +43,8 @@ internal static class ClockRules
 
     /// <summary>
     /// Whether a task with in_order has really run or dismissed every time from now up to its next due time. Its
-    /// schedule must then not move back, or it would send forgotten successes and dismissed times.
+    /// schedule must then not move back, or it would run these times again: the dismissed ones, and those whose success
+    /// has left the history.
     /// </summary>
     public static bool HasUsedEachTime(TaskRecord task, long nowMs)
     {
@@ -76,8 +81,9 @@ internal static class ClockRules
         if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
             return null;
 
-        // A dismissal stays in the future only if it was there by the wrong clock too: that clock shows Friday, and a
-        // person has dismissed until Sunday. It then reaches beyond FreeUntilMs, which covers only passed times.
+        // The wrong clock shows Friday. A person who dismisses until Sunday means future times, so that dismissal is
+        // kept. A dismissal until Thursday was meant for the past, so it is cut back. Only the first kind reaches
+        // beyond FreeUntilMs, because that never passes the clock.
         var isDismissedAhead = ledger.DismissedUntilMs > ledger.FreeUntilMs;
         var corrected = ledger with
         {
@@ -103,6 +109,8 @@ internal static class ClockRules
             ? 0
             : EncodedDefinition.Decode(task.DefinitionBytes).MaxBackoffMs;
         var isRetryTooLate = run.RetryAtMs > earliestMs + maxWaitMs;
+
+        // NotBeforeMs is the scheduled time plus DelayMs, so a shorter delay brings the start forward.
         var isStartTooLate = run.NotBeforeMs > earliestMs && !run.IsFromSchedule;
         return run with
         {

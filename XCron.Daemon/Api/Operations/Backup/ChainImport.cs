@@ -217,14 +217,16 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// </summary>
     private TaskRecord WithWatch(TaskRecord task, TaskRecord? joined)
     {
-        var inheritsWatch = joined is not null && !task.IsWatched;
-        if (task.IsFollower && !inheritsWatch)
+        TaskRecord watched;
+        if (!task.IsFollower)
+            watched = DebtRules.Watch(task, task.Definition.Watch, sinceMs: 0);
+        else if (joined is not null && !task.IsWatched)
+            watched = DebtRules.Watch(task, joined.Ledger!.Terms, sinceMs: 0);
+        else
             return task;
 
-        var watched = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, sinceMs: 0);
-
-        // If the task gets its first ledger here, its earlier failures have no debts, and would look settled. The mark
-        // Extra says that the ledger does not know these runs.
+        // If the task gets its first ledger here, its earlier failures have no debts, and would look settled. So its
+        // earlier runs are marked as extra, which is the mark of every run that the ledger does not count.
         return MarkRules.BeginsLedger(task, watched, state.Tasks.Version) ? MarkRules.MarkExtra(watched) : watched;
     }
 
@@ -293,9 +295,12 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     private TaskRecord FirstOfChain(TaskRecord task) => WithPredecessors(task)[^1];
 
     /// <summary>
-    /// The due times of the first task in the chain, or null if it has no fixed times. For a follower, they include the
-    /// times that the first task skips because a task that it replaced has run them.
+    /// The due times of the first task in the chain, or null if it has no fixed times.
     /// </summary>
+    /// <remarks>
+    /// After a restore, the first task may skip Tuesday, because the task that it has replaced ran Tuesday already
+    /// (<see cref="TaskRecord.Taken"/>). A follower may still owe Tuesday, so for a follower it stays a due time.
+    /// </remarks>
     private DueTimes? DueTimesOf(TaskRecord task)
     {
         var first = FirstOfChain(task);

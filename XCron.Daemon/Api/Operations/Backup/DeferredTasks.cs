@@ -128,7 +128,8 @@ internal sealed partial class DeferredTasks(
             HasFollowers = content.HasFollowers,
             IsExpiring = isExpiring,
             Replaces = replaces && isNew,
-            NameAndNeeds = mayBeInUnit ? [definition.Name, .. definition.Needs] : [],
+            NameInUnit = mayBeInUnit ? definition.Name : "",
+            Needs = mayBeInUnit ? [.. definition.Needs] : [],
 
             // Somebody may have taken the task out of its chain since the file was written.
             After = (IsSameTask(existing, task) ? existing.Definition : definition).After?.Name,
@@ -174,9 +175,9 @@ internal sealed partial class DeferredTasks(
         var ready = new PriorityQueue<int, (Rank Rank, int? Unit, int Index)>(
             Indexes.Where(index => !HasFollowersInFile(index)).Select(index => (index, PriorityOf(index))));
 
-        // A task begins a group if its rank is later than all ranks so far. The first two ranks need no new log entry:
-        // a replacing unit always has its own, and a slot holder can share one with the tasks that were not deferred,
-        // because none of them needs a slot.
+        // A task begins a new log entry if its rank is later than all ranks so far. The tasks of the earlier ranks are
+        // then written before it. The first two ranks need no new entry: a replacing unit always has its own, and a
+        // slot holder can share one with the tasks that were not deferred, because none of them needs a slot.
         var highestRank = Rank.SlotHolder;
         while (ready.TryDequeue(out var index, out _))
         {
@@ -185,9 +186,9 @@ internal sealed partial class DeferredTasks(
             // An entry without a record exists in the cluster already. It is here only to link its chain.
             if (entry.Record is not null)
             {
-                var beginsGroup = ranks[index] > highestRank;
-                yield return Take(index, predecessorIds) with { BeginsGroup = beginsGroup, Unit = UnitOf(index) };
-                if (beginsGroup)
+                var isLaterRank = ranks[index] > highestRank;
+                yield return Take(index, predecessorIds) with { BeginsLogEntry = isLaterRank, Unit = UnitOf(index) };
+                if (isLaterRank)
                     highestRank = ranks[index];
             }
 
@@ -238,8 +239,12 @@ internal sealed partial class DeferredTasks(
             _followers[predecessorName].Add(index);
     }
 
-    /// <summary>What a dry run has written counts as used, and an import may exceed the limit by SpareBytes.</summary>
-    private ApiError? Reserve(long bytes) => _memory.Add(bytes, target.UncountedBytes - ImportBatch.SpareBytes(budget));
+    private ApiError? Reserve(long bytes)
+    {
+        // What a dry run has written counts as used, and an import may exceed the limit by SpareBytes.
+        var alsoUsedBytes = target.UncountedBytes - ImportBatch.SpareBytes(budget);
+        return _memory.Add(bytes, alsoUsedBytes);
+    }
 
     /// <summary>
     /// Returns the ids of the tasks that have followers, by name. It also gives their entries that name, because a line
@@ -271,9 +276,8 @@ internal sealed partial class DeferredTasks(
     /// </summary>
     private Dictionary<int, int> FindReplacingUnits()
     {
-        // The own names of the tasks that can be in a unit. A task without a name has "" there, and is left out.
-        var namesInFile = _entries.Where(static entry => entry.NameAndNeeds is [not "", ..])
-            .Select(static entry => entry.NameAndNeeds[0]).ToHashSet();
+        var namesInFile =
+            _entries.Select(static entry => entry.NameInUnit).Where(static name => name.Length > 0).ToHashSet();
         var mentionedBy = Indexes.SelectMany(NamesMentionedBy, static (index, name) => (index, name))
             .ToLookup(static link => link.name, static link => link.index);
 
@@ -295,8 +299,12 @@ internal sealed partial class DeferredTasks(
 
         return units;
 
-        IEnumerable<string> NamesMentionedBy(int index) =>
-            _entries[index].NameAndNeeds.Append(_entries[index].After ?? "").Where(namesInFile.Contains);
+        IEnumerable<string> NamesMentionedBy(int index)
+        {
+            var entry = _entries[index];
+            string[] names = [entry.NameInUnit, .. entry.Needs, entry.After ?? ""];
+            return names.Where(namesInFile.Contains);
+        }
     }
 
     private Rank[] RankAll(Dictionary<int, int> units)
@@ -366,10 +374,11 @@ internal sealed partial class DeferredTasks(
         /// <summary>The name of its predecessor, or null.</summary>
         public string? After { get; init; }
 
-        /// <summary>
-        /// The task's own name, and then the names that it needs. Empty if it cannot be in a replacing unit.
-        /// </summary>
-        public string[] NameAndNeeds { get; init; } = [];
+        /// <summary>The task's name. Empty if it has none, or cannot be in a replacing unit.</summary>
+        public string NameInUnit { get; init; } = "";
+
+        /// <summary>The names that the task needs. Empty if it cannot be in a replacing unit.</summary>
+        public string[] Needs { get; init; } = [];
 
         public int Bytes => (Record?.Length ?? 0) + EntryBytes;
     }
@@ -379,7 +388,7 @@ internal sealed partial class DeferredTasks(
 internal readonly record struct DeferredTask(RestoreItem Item, long Line, bool IsInChain)
 {
     /// <summary>Whether the task is the first of a later rank, and so should begin a new log entry.</summary>
-    public bool BeginsGroup { get; init; }
+    public bool BeginsLogEntry { get; init; }
 
     /// <summary>The number of the task's replacing unit, or null. The tasks of a unit come in a row.</summary>
     public int? Unit { get; init; }

@@ -294,7 +294,7 @@ internal sealed class FileImport(
 
     private async Task WriteSingleAsync(DeferredTask deferred)
     {
-        if (deferred.BeginsGroup)
+        if (deferred.BeginsLogEntry)
             await _batch.WriteAsync();
 
         var error = RefusalOf(deferred);

@@ -41,21 +41,26 @@ internal static class TaskDifference
     }
 
     private static ApplyChange OfUpdate(
-        ApplyItem item, TaskRecord record, bool isPaused, in TaskDraft after, FieldValues values)
+        ApplyItem item, TaskRecord record, bool willBePaused, in TaskDraft after, FieldValues values)
     {
-        // The stored field paused is only what a client last asked for, and an operator may have paused or resumed the
-        // task since. So if the change pauses or resumes the task, show the real former phase. A task that moves into
-        // another set stays paused even if its new definition lacks paused. Showing "true to false" would promise a
-        // resume, so the field is made equal, which hides it. In all other cases, show the stored values, because they
-        // may be the only difference.
+        // The stored field paused is only what a client last asked for. An operator may have paused or resumed the task
+        // since. So the copy that is compared gets the value that a reader should see as the former one.
         var before = TaskDraft.Decode(record.DefinitionBytes);
         var wasPaused = record.Phase == TaskPhase.Paused;
-        if (wasPaused != isPaused)
+        var movesToOtherSet = !before.IsSame(TaskFields.Set, in after);
+        if (wasPaused != willBePaused)
+        {
+            // The change pauses or resumes the task. Show the phase that the task really has.
             before.Set(TaskFields.Paused, wasPaused ? 1 : 0);
-        else if (!before.IsSame(TaskFields.Set, in after))
+        }
+        else if (movesToOtherSet)
+        {
+            // The task stays paused, even if its new definition lacks paused. "true to false" would promise a resume,
+            // so both sides get the same value, which hides the field.
             before.Set(TaskFields.Paused, after.Number(TaskFields.Paused));
+        }
 
-        // The old and the new values of the fields that differ.
+        // The old and the new values of the fields that differ. FieldValues leaves out the name, so a rename adds it.
         var old = values.Of(in before, in after);
         var next = values.Of(in after, in before);
         if (!before.IsSame(TaskFields.Name, in after))

@@ -173,7 +173,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
         // The range is cut three times: at the present, before the first time that the schedule has yet to send, and,
         // without again, where the task began. For example, a task was created on Wednesday and is paused since
-        // Thursday evening. On Saturday, Tuesday is sent, Wednesday and Thursday are "later", and Friday is "coming".
+        // Thursday evening. On Saturday, the backfill sends Tuesday. It leaves out Wednesday and Thursday, which the
+        // schedule has sent, and Friday, which the schedule will send after the pause.
         var pastEndMs = Math.Min(untilMs - 1, _nowMs);
         var usedEndMs = Math.Min(pastEndMs, firstUnusedMs - 1);
         var sentEndMs = again ? usedEndMs : Math.Min(usedEndMs, taskBeganMs);
@@ -184,16 +185,16 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         for (var dueMs = due.NextAfter(sinceMs - 1); dueMs != 0 && dueMs <= sentEndMs; dueMs = due.NextAfter(dueMs))
             times.Add(FindRunOfDay(dueMs) ?? dueMs);
 
-        var later = CountInRange(due, sentEndMs, usedEndMs);
-        if (later > 0)
+        var alreadySent = CountInRange(due, sentEndMs, usedEndMs);
+        if (alreadySent > 0)
         {
-            _warnings.Add(RunWarnings.LeftOutLater(InWords.Count(later, "run", "runs"), later));
+            _warnings.Add(RunWarnings.LeftOutLater(InWords.Count(alreadySent, "run", "runs"), alreadySent));
             WarnOfUnowed(due, Math.Max(sentEndMs, sinceMs - 1), usedEndMs);
         }
 
-        var coming = CountInRange(due, usedEndMs, pastEndMs);
-        if (coming > 0)
-            _warnings.Add(RunWarnings.LeftOutComing(InWords.Count(coming, "run", "runs"), coming));
+        var stillDue = CountInRange(due, usedEndMs, pastEndMs);
+        if (stillDue > 0)
+            _warnings.Add(RunWarnings.LeftOutComing(InWords.Count(stillDue, "run", "runs"), stillDue));
         return times.Count > 0 ? null : new ApiError(
             ApiCode.NoSuchTask,
             Wording.Sentences([ActionRefusals.NothingToBackfill, .. _warnings]),
@@ -282,12 +283,16 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         // If a task before the first step has not settled Monday, it is too early for any step to do Monday.
         var earlierTasks = _earlier.ConvertAll(DaysOf);
-        var tooEarly = times.FindAll(timeMs => earlierTasks.Exists(step => TimeOf(step, timeMs).IsUnsettled));
+        var tooEarly = times.FindAll(timeMs => earlierTasks.Exists(days => TimeOf(days, timeMs).IsUnsettled));
         if (times.RemoveAll(tooEarly.Contains) > 0)
             _warnings.Add(RunWarnings.LeftOutEarly(NameTimes(tooEarly)));
 
-        // A step comes after its predecessor in the list, so it can see which times the predecessor has blocked. A step
-        // that has done a time does not pass the block on.
+        // "Left out" means that this step gets no run. "Blocked" means that the steps after it get none either.
+        //   The time is after the step's end_at:       left out and blocked.
+        //   The step has done the time:                left out only.
+        //   Its predecessor has blocked the time:      left out and blocked.
+        //   Dismissed, at another hour, or forgotten:  left out and blocked.
+        // A step comes after its predecessor in the list, so it can see which times the predecessor has blocked.
         List<(long TimeMs, Verdict Verdict)> verdicts = [];
         foreach (var step in _steps)
         {
@@ -317,8 +322,9 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         return null;
     }
 
-    private static TimeAccount TimeOf(BusinessDays step, long timeMs) =>
-        step.Account.At(step.FindRun(timeMs) ?? timeMs);
+    /// <summary>What a step knows of the day of this time. <c>days</c> finds the step's runs by their day.</summary>
+    private static TimeAccount TimeOf(BusinessDays days, long timeMs) =>
+        days.Account.At(days.FindRun(timeMs) ?? timeMs);
 
     /// <summary>
     /// <c>plannedMs</c> is a time of the backfill. <c>time</c> is what the step knows of that day, and can be at
@@ -345,7 +351,10 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             return Verdict.Done;
         if (time.ScheduledMs != plannedMs || ofSameDay is not null)
             return Verdict.AtOtherHour;
-        return !time.IsUnsettled && mayBeDone ? Verdict.Unknown : Verdict.Send;
+
+        // What is left is a time that still needs a success, or one that the step never owed or has forgotten.
+        var isKnownAsUndone = time.IsUnsettled || !mayBeDone;
+        return isKnownAsUndone ? Verdict.Send : Verdict.Unknown;
     }
 
     private static Wording WarningOf(Verdict verdict, Wording times) => verdict switch

@@ -98,8 +98,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
         // A task that stores its settled times must not count a run for 10:17 as the run of a due time. The state
         // cannot compute due times, so the command says that this time is extra: not of the schedule, and not owed.
-        // OffSchedule below answers another question, for any task: whether a time after its next due time is one that
-        // its schedule will never run.
+        // That is judged for the time as it was given.
         var isExtra = false;
         if (task is not null && request.HasTime && SettledRules.AreKeptBy(task))
         {
@@ -123,19 +122,19 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return noRoom;
         caller.Audit?.AddTask(key, state.Tasks);
 
-        // A run for now gets the present millisecond as its time. A paused task may have a due time at exactly that
-        // millisecond, which it has yet to send. A run with its own body must not take that time from the schedule, so
-        // it is then for the millisecond before.
-        var isNowDueTime = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
-            && !IsOffSchedule(task, request.NowMs);
+        // A run for now gets the present millisecond as its time. A task that is behind, such as a paused one, may
+        // have a due time at exactly that millisecond, which it has yet to send. A run with its own body must not take
+        // that time from the schedule, so it is then for the millisecond before.
+        var wouldTakeDueTime = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
+            && !WillNeverBeDue(task, request.NowMs);
         var command = new RunTask
         {
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
-            NowMs = isNowDueTime ? request.NowMs - 1 : request.NowMs,
+            NowMs = wouldTakeDueTime ? request.NowMs - 1 : request.NowMs,
             ScheduledMs = request.ScheduledMs,
             Again = request.Again,
-            OffSchedule = task is not null && IsOffSchedule(task, request.ScheduledMs),
+            OffSchedule = task is not null && WillNeverBeDue(task, request.ScheduledMs),
             Body = body,
             Extra = isExtra,
         };
@@ -153,8 +152,11 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     }
 
     /// <summary>Whether neither the task's runs nor its schedule have this time.</summary>
-    private static bool IsUnknownTime(ScheduledTimes times, long timeMs) =>
-        times.Find(timeMs) != timeMs && !times.IsOfSchedule(timeMs);
+    private static bool IsUnknownTime(ScheduledTimes times, long timeMs)
+    {
+        var isKnownExactly = times.Find(timeMs) == timeMs;
+        return !isKnownExactly && !times.IsOfSchedule(timeMs);
+    }
 
     /// <summary>Null if the request names neither a run that the task knows nor a time.</summary>
     private RepairVerdict? Judge(TaskRecord task, Request request, RunTask command)
@@ -221,7 +223,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     /// Monday still has Monday as its next due time. Its schedule may yet send Tuesday 06:00, but never Tuesday 10:17.
     /// Clients send such a current time as scheduled_time, so that they can safely repeat the call.
     /// </summary>
-    private bool IsOffSchedule(TaskRecord task, long scheduledMs)
+    private bool WillNeverBeDue(TaskRecord task, long scheduledMs)
     {
         if (task.NextDueMs == 0 || scheduledMs <= task.NextDueMs)
             return false;

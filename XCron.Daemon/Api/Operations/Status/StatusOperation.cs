@@ -144,21 +144,21 @@ internal sealed class StatusOperation(
 
     private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups, IEnumerable<Finding> undone)
     {
-        var causes = _tasks.FindProblems(holdups);
-        var failures = new FailureFindings(state, recentRuns, settings.DefaultZone, causes);
+        var ofTasks = _tasks.FindProblems(holdups);
+        var failures = new FailureFindings(state, recentRuns, settings.DefaultZone, ofTasks);
         var all = Findings.Join(
             [
                 .. FindOfCluster(cluster, cluster.Members), .. FindMissingKeys(cluster), .. OfNodes(cluster),
                 .. FindUndeliverable(),
             ],
             state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
-            [.. causes, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone]);
+            [.. ofTasks, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone]);
         return Causes.Shorten(Causes.Link(all));
     }
 
     /// <summary>
-    /// If a silent node is down, status shows node_down instead of its incident member_gone. So the incident is shown
-    /// only for a node that somebody still reaches, and its detail says so.
+    /// Gives the incident member_gone the detail that its node is not down. That is right wherever it is shown, because
+    /// for a node that is down, <see cref="Findings.Join"/> drops the incident in favour of node_down.
     /// </summary>
     private static Finding ProblemOf(Incident incident) => incident is { Kind: IncidentKind.MemberGone, Detail: "" }
         ? incident.ToFinding() with { Detail = Findings.NotDown }

@@ -35,8 +35,10 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
         List<TargetWait>? notes = null;
         foreach (var ((host, queue), sinceMs) in _waitingSinceMs)
         {
-            // A wait needs no note while it is new, or was just noted. A clock that is set back also renews the note.
+            // If a stored wait ended shortly before this one began, this one continues it and keeps its start.
             var stored = Find(host, queue, sinceMs);
+
+            // A wait needs no note while it is new, or was just noted. A clock that is set back also renews the note.
             var notedUntilMs = stored?.UntilMs ?? sinceMs;
             if (Math.Abs(nowMs - notedUntilMs) < _thresholdMs / NotesPerThreshold)
                 continue;
@@ -49,13 +51,14 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     }
 
     /// <summary>
-    /// When an earlier owner would have claimed a task if its target had been free. 0 if no note shows such a wait.
+    /// Since when a task has waited for its busy target under an earlier owner. 0 if no note shows such a wait. The
+    /// task's lateness is judged as of that time.
     /// </summary>
     /// <remarks>
-    /// <paramref name="seenMs"/> is when this owner would have claimed it. For example, that is 9:11, and a note says
-    /// that runs waited from 9:00 to 9:10. A task that was due at 9:05 then gets 9:05.
+    /// This owner first sees the task at 9:11, which is <paramref name="seenMs"/>. A note says that runs waited from
+    /// 9:00 to 9:10. If the task was due at 9:05, the result is 9:05, and the task is not late.
     /// </remarks>
-    public long HeldSinceMs(TaskRecord task, long seenMs)
+    public long WaitedSinceMs(TaskRecord task, long seenMs)
     {
         var host = TargetId.OfUrl(task.Definition.Utf8Url).Host;
 

@@ -261,7 +261,7 @@ internal sealed class ClaimBatcher(
     private ClaimRun? PlanAsEarlierOwner(in PlannedTask task, DueTask turn, long nowMs)
     {
         var seenMs = turn.HeldSinceMs != 0 ? turn.HeldSinceMs : nowMs;
-        var earlierMs = _busy.HeldSinceMs(task.Record, seenMs);
+        var earlierMs = _busy.WaitedSinceMs(task.Record, seenMs);
         if (earlierMs == 0)
             return null;
         var claim = PlanAsOf(task, earlierMs);
@@ -273,7 +273,7 @@ internal sealed class ClaimBatcher(
     {
         if (claim.Reason != SkipReason.Deadline || !record.Runs.IsEmpty || !record.RetriesForTime)
             return false;
-        return turn.IsTooLate || _busy.HeldSinceMs(record, nowMs) != 0;
+        return turn.IsTooLate || _busy.WaitedSinceMs(record, nowMs) != 0;
     }
 
     private ClaimRun? PlanAsOf(in PlannedTask task, long atMs) =>
