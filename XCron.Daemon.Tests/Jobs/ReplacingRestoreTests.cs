@@ -299,6 +299,24 @@ internal sealed class ReplacingRestoreTests : IDisposable
         Assert.That(await _old.OutstandingAsync("&name=check"), Is.EqualTo("check 30 skipped, check 40 skipped"));
     }
 
+    /// <summary>Its predecessor succeeds twice more, and then fails more often than a ledger lists.</summary>
+    [Test]
+    public async Task A_follower_that_is_restored_after_a_long_failure_owes_the_successes_before_it()
+    {
+        _failing.Clear();
+        _failing.UnionWith(Enumerable.Range(5, Ledger.MaxDebts + 10).Select(static night => $"job {night * 10}"));
+        await _old.CreateAsync("job", Every10, $"{Once}, \"keep_runs\": 1");
+        await _old.CreateAsync("check", "@after job");
+        await _old.PassAsync(25);
+        var backup = await _old.BackupAsync();
+        await _old.DoAsync("deleteTask", """{"name": "check"}""");
+        await _old.PassAsync(50 + (10 * Ledger.MaxDebts));
+
+        await _old.DoAsync("import", backup);
+
+        Assert.That(await _old.OutstandingAsync("&name=check"), Is.EqualTo("check 30 skipped, check 40 skipped"));
+    }
+
     [Test]
     public async Task Without_the_option_the_conflict_says_what_would_be_lost()
     {

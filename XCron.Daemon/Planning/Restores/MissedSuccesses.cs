@@ -128,14 +128,18 @@ internal static class MissedSuccesses
         if (chainNextDueMs != 0)
             untilMs = Math.Min(untilMs, chainNextDueMs - 1);
 
-        // Only the newest times are listed. So stop at the follower's end, or later times could take all the room.
+        // Only the newest times are listed. Times that the follower cannot have missed must not take all that room. So
+        // the search stops at the follower's end, and before the latest times that the chain still owes.
         var follower = followerAccount.Task;
         var followerEndMs = follower.FollowerEndMs(follower.Definition.Terms);
         if (followerEndMs != 0)
             untilMs = Math.Min(untilMs, followerEndMs);
 
         var firstMs = due.NextAfter(afterMs);
-        if (firstMs == 0 || firstMs > untilMs)
+        if (firstMs == 0)
+            return null;
+        untilMs = BeforeLatestDebts(steps, due, firstMs, untilMs);
+        if (firstMs > untilMs)
             return null;
 
         // A ledger lists only the newest MaxDebts times. keptMs is the oldest of those.
@@ -150,5 +154,28 @@ internal static class MissedSuccesses
         }
 
         return DebtPlanner.OlderThan(keptMs, due, firstMs);
+    }
+
+    /// <summary>
+    /// Moves <paramref name="untilMs"/> back for as long as a step owes the latest due time up to it. If the
+    /// predecessor succeeded on Tuesday and has failed ever since, the result is just before Wednesday's time.
+    /// </summary>
+    private static long BeforeLatestDebts(List<TaskRecord> steps, DueTimes due, long firstMs, long untilMs)
+    {
+        var ledgers = steps.Select(static step => step.Ledger).OfType<Ledger>().ToList();
+        while (firstMs <= untilMs)
+        {
+            var latestMs = due.Latest(firstMs, untilMs);
+
+            // A ledger only counts its older times, and there can be very many. They are passed all at once.
+            if (ledgers.Find(ledger => ledger.IsAmongOlder(latestMs)) is { } counting)
+                untilMs = counting.Debts[0].ScheduledMs - 1;
+            else if (ledgers.Exists(ledger => ledger.Owes(latestMs)))
+                untilMs = latestMs - 1;
+            else
+                break;
+        }
+
+        return untilMs;
     }
 }
