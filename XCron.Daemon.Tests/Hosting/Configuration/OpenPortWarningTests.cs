@@ -19,6 +19,7 @@ internal sealed class OpenPortWarningTests
     [TestCase(Keys + Join + Secret, ExpectedResult = "")]
     [TestCase("bind = '127.0.0.1'", ExpectedResult = "")]
     [TestCase("bind = '::1'", ExpectedResult = "")]
+    [TestCase("bind = '127.0.0.1'\npeer.join = ['127.0.0.1:8900']", ExpectedResult = "peer_port")]
     public string The_check_warns_of_each_port_that_strangers_can_use(string file)
     {
         using var configuration = new LoadedConfiguration().WithFile(file);

@@ -44,7 +44,8 @@ internal static class SettingWarnings
     /// </summary>
     public static void LogForMembers(XCronOptions options, int members, ILogger logger)
     {
-        if (members > 1 && options.IsPeerPortLocked && !options.IsMeantForMany && !options.ListensOnLoopback)
+        var wasTakenForSafe = !options.IsMeantForMany && (options.ListensOnLoopback || options.IsPeerPortLocked);
+        if (members > 1 && !options.IsPeerPortGuarded && wasTakenForSafe)
             logger.PeersAreOpen(options.Get(Settings.PeerPort), options.Get(Settings.Bind));
     }
 
@@ -71,22 +72,17 @@ internal static class SettingWarnings
 
     private static void LogOpenPorts(XCronOptions options, ILogger logger)
     {
-        if (options.ListensOnLoopback)
-        {
-            if (!options.IsApiGuarded)
-                logger.ApiIsOpen("clients on this machine");
-            return;
-        }
-
         var bind = options.Get(Settings.Bind);
         var clients = options.Get(Settings.Open) ? "everyone" : "every client in a private network";
-        if (!options.IsApiGuarded)
+        if (!options.IsApiGuarded && options.ListensOnLoopback)
+            logger.ApiIsOpen("clients on this machine");
+        else if (!options.IsApiGuarded)
             logger.ApiIsExposed(options.Get(Settings.HttpPort), bind, clients);
 
-        // A guarded peer port has a shared secret or TLS. A locked one has neither, but the API keys close it while the
-        // node is the only member.
-        var isClosedByKeys = options.IsPeerPortLocked && !options.IsMeantForMany;
-        if (!options.IsPeerPortGuarded && !isClosedByKeys)
+        // A guarded peer port has a shared secret or TLS. A single node needs neither if it listens on the loopback, or
+        // if its API keys lock the port. A member of a cluster always does: a tunnel or a proxy may lead to its port.
+        var isSafeAlone = options.ListensOnLoopback || options.IsPeerPortLocked;
+        if (!options.IsPeerPortGuarded && (options.IsMeantForMany || !isSafeAlone))
             logger.PeersAreOpen(options.Get(Settings.PeerPort), bind);
     }
 

@@ -75,7 +75,8 @@ internal static partial class DaemonTrace
 
     [LoggerMessage(117, LogLevel.Warning,
         "Neither [peer] shared_secret nor [tls] peer_cert is configured, so everyone who can reach peer_port {Port} on "
-        + "{Bind} can act as a node of the cluster. Set one of them, or bind = \"127.0.0.1\"")]
+        + "{Bind} can act as a node of the cluster. Set one of them. "
+        + "For a single node, bind = \"127.0.0.1\" is enough")]
     public static partial void PeersAreOpen(this ILogger logger, int port, System.Net.IPAddress bind);
 
     [LoggerMessage(119, LogLevel.Warning,
