@@ -121,6 +121,9 @@ internal sealed partial class MarkedSecretsTests
     [GeneratedRegex(@"\| (can appear in|可能出现在) \|\n.*\n(?<rows>(\|.*\n)+)")]
     private static partial Regex Table();
 
+    /// <summary>The least key for the requests of a call. The role operate may use setQueue only to pause.</summary>
+    private static string KeyOf(ApiCall call) => KeyOf(call == ApiCalls.SetQueue ? ApiRole.Write : call.Role);
+
     private static string KeyOf(ApiRole role) => role switch
     {
         ApiRole.Admin => Marks.AdminKey,
@@ -219,7 +222,7 @@ internal sealed partial class MarkedSecretsTests
                 await SendAsync(call, form, Marks.WrongKey);
                 await SendAsync(call, form, $"{Marks.WrongKey}.{Marks.WrongKey}.{Marks.WrongKey}");
                 foreach (var wrong in _requests.Wrong(call, form))
-                    await SendAsync(call, wrong, KeyOf(call.Role), isWrong: true);
+                    await SendAsync(call, wrong, KeyOf(call), isWrong: true);
                 if (Impossible.Contains(call))
                     await SendAsync(call, form, Marks.AdminKey);
                 else
@@ -302,7 +305,7 @@ internal sealed partial class MarkedSecretsTests
 
     private async Task<string> SucceedAsync(ApiCall call, string content)
     {
-        var (status, text) = await SendAsync(call, content, KeyOf(call.Role));
+        var (status, text) = await SendAsync(call, content, KeyOf(call));
         Assert.That(status, Is.EqualTo(HttpStatusCode.OK), $"{call.Path} {content}: {text}");
         return text;
     }
