@@ -44,8 +44,7 @@ internal static class SettingWarnings
     /// </summary>
     public static void LogForMembers(XCronOptions options, int members, ILogger logger)
     {
-        var wasTakenForSafe = !options.IsMeantForMany && (options.ListensOnLoopback || options.IsPeerPortLocked);
-        if (members > 1 && !options.IsPeerPortGuarded && wasTakenForSafe)
+        if (members > 1 && !options.IsPeerPortGuarded && IsSafeSingleNode(options))
             logger.PeersAreOpen(options.Get(Settings.PeerPort), options.Get(Settings.Bind));
     }
 
@@ -79,12 +78,17 @@ internal static class SettingWarnings
         else if (!options.IsApiGuarded)
             logger.ApiIsExposed(options.Get(Settings.HttpPort), bind, clients);
 
-        // A guarded peer port has a shared secret or TLS. A single node needs neither if it listens on the loopback, or
-        // if its API keys lock the port. A member of a cluster always does: a tunnel or a proxy may lead to its port.
-        var isSafeAlone = options.ListensOnLoopback || options.IsPeerPortLocked;
-        if (!options.IsPeerPortGuarded && (options.IsMeantForMany || !isSafeAlone))
+        if (!options.IsPeerPortGuarded && !IsSafeSingleNode(options))
             logger.PeersAreOpen(options.Get(Settings.PeerPort), bind);
     }
+
+    /// <summary>
+    /// Whether the settings describe a single node that needs no shared secret and no TLS. Such a node listens on the
+    /// loopback, or its API keys lock peer_port. A cluster needs one of the two even on the loopback, because a tunnel
+    /// or a proxy may lead to the port.
+    /// </summary>
+    private static bool IsSafeSingleNode(XCronOptions options) =>
+        !options.IsMeantForMany && (options.ListensOnLoopback || options.IsPeerPortLocked);
 
     private sealed class WarningLines : ILogger
     {
