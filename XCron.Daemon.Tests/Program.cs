@@ -3,6 +3,7 @@ using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Fuzzing;
 using XCron.Daemon.Tests.Manual;
 using XCron.Daemon.Tests.Simulation;
+using XCron.Daemon.Tests.Simulation.AlertDays;
 using XCron.Daemon.Tests.Soak;
 using XCron.Daemon.Tests.Upgrades;
 using XCron.Daemon.Tests.WebConsole;
@@ -30,6 +31,8 @@ internal static class Program
                 return await SoakCommand.RunAsync(options);
             case ["simulate", .. var options] when SimulateCommand.Parse(options) is { } command:
                 return command.Run();
+            case ["alert-days", .. var options] when AlertDaysCommand.Parse(options) is { } command:
+                return command.Run();
             case ["fuzz", .. var options] when FuzzCommand.Parse(options) is { } command:
                 return await command.RunAsync();
             case ["screenshots", var address, var folder]:
@@ -49,6 +52,7 @@ internal static class Program
             default:
                 await Console.Error.WriteLineAsync(SoakOptions.Usage);
                 await Console.Error.WriteLineAsync(SimulateCommand.Usage);
+                await Console.Error.WriteLineAsync(AlertDaysCommand.Usage);
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
                 await Console.Error.WriteLineAsync(Reference.Usage);

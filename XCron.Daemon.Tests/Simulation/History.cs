@@ -199,6 +199,9 @@ internal sealed record TargetCall
     /// <summary>0 where there was no answer.</summary>
     public int Status { get; set; }
 
+    /// <summary>What the answer says in Retry-After; 0 for the usual, which is 7 with 429 and else nothing.</summary>
+    public int RetryAfterSeconds { get; set; }
+
     public bool IsOk => Status is >= 200 and < 300 and not 202;
 
     public override string ToString() =>

@@ -94,7 +94,9 @@ internal sealed class SimulatedTarget(SimulationWorld world)
             call.AnsweredMs = world.History.NowMs;
             call.Status = status;
             var response = new HttpResponseMessage((HttpStatusCode)status);
-            if (status == 429)
+            if (call.RetryAfterSeconds > 0)
+                response.Headers.TryAddWithoutValidation("Retry-After", $"{call.RetryAfterSeconds}");
+            else if (status == 429)
                 response.Headers.TryAddWithoutValidation("Retry-After", "7");
             answered.TrySetResult(response);
         });

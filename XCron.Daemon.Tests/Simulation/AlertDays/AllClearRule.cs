@@ -1,0 +1,114 @@
+namespace XCron.Daemon.Tests.Simulation.AlertDays;
+
+/// <summary>
+/// Each all-clear is true when it is sent. Its words are what a person relies on, so they decide what is checked. What
+/// has begun too recently for xcron to tell does not refute them.
+/// </summary>
+internal sealed class AllClearRule(DayRecord day)
+{
+    /// <summary>A problem must be gone for ten seconds before it ends, and its message then gathers.</summary>
+    private const long NoticeMs = 10_000 + DayRecord.GatherMs;
+
+    public int Judged => day.News.Count(news => news.IsOver && CheckOf(news) is not null);
+
+    /// <summary>The all-clears whose words this rule does not know.</summary>
+    public IEnumerable<AlertNews> Unknown => day.News.Where(news => news.IsOver && CheckOf(news) is null);
+
+    /// <summary>An all-clear that several addresses get counts once.</summary>
+    public IEnumerable<string> FindViolations() =>
+        from news in day.News
+        where news.IsOver
+        let fact = CheckOf(news)?.Invoke()
+        where fact is not null
+        group $"at {news.AtMs / 1000} s, {fact}, but: {news}" by (news.Kind, news.Name, news.SinceMs) into same
+        select same.First();
+
+    private static string? Count(IEnumerable<DayRun> runs, string state) =>
+        runs.Count() is > 0 and var count ? $"{count} runs {state}" : null;
+
+    /// <summary>A check returns the fact that refutes the words, or null.</summary>
+    private Func<string?>? CheckOf(AlertNews news)
+    {
+        var atMs = news.AtMs;
+        if (day.GroupOf(news) is not { } group)
+        {
+            return news.Says(" is back") ? () => RefuteReturn(news)
+                : news.Says("is on time again") ? () => Count(day.Plan.Groups.SelectMany(one => Late(one, atMs)), "are late")
+                : null;
+        }
+
+        (string Words, Func<string?> Check)[] claims =
+        [
+            ("no longer retrying", () => Count(Retrying(group, atMs), "wait for a retry")),
+            ("No further runs are expected to miss", () => RefuteForecast(group, atMs)),
+            ("no longer wait in a pause", () => Count(Paused(group, atMs), "wait in a pause")),
+            ("is no longer paused", () => IsQueuePaused(group, atMs) ? "the queue is paused" : null),
+            ("succeeds again", () => HasSucceeded(group, news) ? null : "no call has succeeded"),
+            ("has caught up", () => Count(Outstanding(group, atMs), "are outstanding")),
+            ("no longer outstanding", () => Count(Outstanding(group, atMs), "are outstanding")),
+            ("are no longer late", () => Count(Late(group, atMs), "are late")),
+            ("were dismissed, sent or removed", static () => "nobody has touched the expired runs"),
+        ];
+        return claims.FirstOrDefault(claim => news.Says(claim.Words)).Check;
+    }
+
+    /// <summary>
+    /// The runs that have been retrying for late_after. A later call shows that one was still waiting. So does a pause,
+    /// if the run has much of its time left.
+    /// </summary>
+    private IEnumerable<DayRun> Retrying(TaskGroup group, long atMs)
+    {
+        var isPaused = day.PausesOf(group).Any(pause => pause.Covers(atMs, atMs));
+        return day.Runs[group]
+            .Where(run => run.IsWaitingAt(atMs) && run.HasFailedBy(atMs - DayPlan.LateAfterMs - NoticeMs))
+            .Where(run => run.Calls[^1].StartMs > atMs || (isPaused && run.IsWaitingAt(atMs + DayPlan.LateAfterMs)));
+    }
+
+    private IEnumerable<DayRun> Paused(TaskGroup group, long atMs) =>
+        day.PausesOf(group).Any(pause => pause.Covers(atMs - NoticeMs, atMs))
+            ? day.Runs[group].Where(run => run.DueMs <= atMs - NoticeMs && run.IsWaitingAt(atMs))
+            : [];
+
+    private IEnumerable<DayRun> Outstanding(TaskGroup group, long atMs) =>
+        day.Runs[group].Where(run => run.LostMs <= atMs - NoticeMs && run.DoneMs > atMs);
+
+    /// <summary>Waiting for a pause, a queue or an earlier run does not make a run late.</summary>
+    private IEnumerable<DayRun> Late(TaskGroup group, long atMs)
+    {
+        var sinceMs = atMs - DayPlan.LateAfterMs - NoticeMs;
+        var wasPaused = day.PausesOf(group).Any(pause => pause.FromMs <= atMs && pause.ToMs >= sinceMs);
+        return group.IsPeriodic || group.Queue is not null || wasPaused
+            ? []
+            : day.Runs[group].Where(run => run.DueMs <= sinceMs && run.Calls.Count > 0 && run.RetriesFromMs > atMs);
+    }
+
+    private bool IsQueuePaused(TaskGroup group, long atMs) =>
+        day.PausesOf(group).Any(pause => pause.IsOfQueue && pause.Covers(atMs - NoticeMs, atMs));
+
+    private bool HasSucceeded(TaskGroup group, AlertNews news) => day.Runs[group].Any(run =>
+        run.Name == news.Name && run.Calls.Any(call => call.IsOk && call.EndMs >= news.SinceMs && call.EndMs <= news.AtMs));
+
+    /// <summary>
+    /// A forecast may be a little off, and cannot know the future. It is untrue if over a tenth of the waiting runs
+    /// miss their deadline, although no new trouble, pause or restart comes before that.
+    /// </summary>
+    private string? RefuteForecast(TaskGroup group, long atMs)
+    {
+        var surprises = day.TroublesOf(group).Select(static trouble => trouble.FromMs)
+            .Concat(day.PausesOf(group).Select(static pause => pause.FromMs))
+            .Concat(day.Plan.Restarts.Select(static restart => restart.FromMs));
+        var surpriseMs = surprises.Where(fromMs => fromMs > atMs - NoticeMs).DefaultIfEmpty(DayPlan.LengthMs).Min();
+        DayRun[] waiting = [.. day.Runs[group].Where(run => run.IsWaitingAt(atMs))];
+        var missing = waiting.Count(run => run.LostMs == run.DueMs + group.DeadlineMs && run.LostMs < surpriseMs);
+        var inPause = waiting.Length > 0 && IsQueuePaused(group, atMs);
+        if (inPause)
+            return $"{waiting.Length} runs wait in the paused queue";
+        return missing * 10 > waiting.Length ? $"{missing} of {waiting.Length} waiting runs will miss it" : null;
+    }
+
+    private string? RefuteReturn(AlertNews news) => day.Plan.Restarts.Exists(restart =>
+        news.Name.StartsWith($"node{restart.Node}", StringComparison.Ordinal)
+        && restart.FromMs <= news.AtMs - NoticeMs && restart.ToMs > news.AtMs)
+        ? "the node is down"
+        : null;
+}
