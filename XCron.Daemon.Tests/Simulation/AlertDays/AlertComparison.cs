@@ -40,13 +40,14 @@ internal sealed record SentAlert(
     private static string SubjectOf(AlertNews alert, DayRecord day) => day.GroupOf(alert)?.Prefix ?? alert.Name;
 
     /// <summary>
-    /// An alert tells of a loss, or warns of runs that are lost later. An alert about a node concerns all tasks.
+    /// An alert tells of a loss, or warns of runs that are lost later. An alert about a node concerns all tasks. A run
+    /// that is still undone at the end of the day counts as lost, because a bad item outlasts the day.
     /// </summary>
     private static bool IsAboutLoss(AlertNews alert, DayRecord day)
     {
         var runs = day.GroupOf(alert) is { } group ? day.Runs[group] : day.Runs.SelectMany(static all => all);
         var tellsOfLoss = alert.Kind is "task_failing" or "runs_expired" or "runs_outstanding";
-        return runs.Any(run => run.IsLost && run.DueMs <= alert.AtMs
+        return runs.Any(run => (run.IsLost || run.DoneMs > DayPlan.LengthMs) && run.DueMs <= alert.AtMs
             && (tellsOfLoss || run.LostMs >= alert.AtMs - DayRecord.GatherMs)
             && (alert.Kind != "runs_retrying" || run.HasFailedBy(alert.AtMs)));
     }

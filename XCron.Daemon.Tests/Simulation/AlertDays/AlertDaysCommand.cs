@@ -5,9 +5,9 @@ using System.Text.Json;
 namespace XCron.Daemon.Tests.Simulation.AlertDays;
 
 /// <summary>
-/// <c>dotnet run -c Release --project XCron.Daemon.Tests -- alert-days --seeds 200</c> judges the alerts of random days.
-/// <c>--story</c> prints what happened. <c>--alerts FILE</c> writes the alerts, and <c>--compare FILE</c> lists those of
-/// such a file that are now gone or late. <c>--with FILE</c> compares with a second file, and simulates nothing.
+/// <c>dotnet run -c Release --project XCron.Daemon.Tests -- alert-days --seeds 200</c> judges the alerts of random
+/// days. <c>--story</c> prints what happened. <c>--alerts FILE</c> writes the alerts, and <c>--compare FILE</c> lists
+/// those of such a file that are now gone or late. <c>--with FILE</c> compares with a second file, and runs no day.
 /// </summary>
 internal sealed class AlertDaysCommand
 {
@@ -106,10 +106,12 @@ internal sealed class AlertDaysCommand
             + $"{_verdicts.Count(static one => one.IsQuietDay)} quiet days");
         Console.WriteLine(
             $"missed alerts: {Sum(static one => one.MissedAlerts.Length)}, with "
-            + $"{Sum(static one => one.FailingServices)} failing services and {Sum(static one => one.LostRuns)} lost runs");
+            + $"{Sum(static one => one.FailingServices)} failing services and "
+            + $"{Sum(static one => one.LostRuns)} lost runs");
         Console.WriteLine(
             $"untrue all-clears: {Sum(static one => one.UntrueAllClears.Length)}, with "
-            + $"{Sum(static one => one.JudgedAllClears)} judged and {Sum(static one => one.UnknownAllClears.Length)} not");
+            + $"{Sum(static one => one.JudgedAllClears)} judged and "
+            + $"{Sum(static one => one.UnknownAllClears.Length)} not judged");
 
         int Sum(Func<DayVerdict, int> count) => _verdicts.Sum(count);
     }

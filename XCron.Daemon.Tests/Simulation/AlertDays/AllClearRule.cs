@@ -14,13 +14,13 @@ internal sealed class AllClearRule(DayRecord day)
     /// <summary>The all-clears whose words this rule does not know.</summary>
     public IEnumerable<AlertNews> Unknown => day.News.Where(news => news.IsOver && CheckOf(news) is null);
 
-    /// <summary>An all-clear that several addresses get counts once.</summary>
+    /// <summary>A kind of all-clear about one subject counts once a day, however many addresses get it.</summary>
     public IEnumerable<string> FindViolations() =>
         from news in day.News
         where news.IsOver
         let fact = CheckOf(news)?.Invoke()
         where fact is not null
-        group $"at {news.AtMs / 1000} s, {fact}, but: {news}" by (news.Kind, news.Name, news.SinceMs) into same
+        group $"at {news.AtMs / 1000} s, {fact}, but: {news}" by (news.Kind, day.GroupOf(news)) into same
         select same.First();
 
     private static string? Count(IEnumerable<DayRun> runs, string state) =>
@@ -32,17 +32,19 @@ internal sealed class AllClearRule(DayRecord day)
         var atMs = news.AtMs;
         if (day.GroupOf(news) is not { } group)
         {
-            return news.Says(" is back") ? () => RefuteReturn(news)
-                : news.Says("is on time again") ? () => Count(day.Plan.Groups.SelectMany(one => Late(one, atMs)), "are late")
-                : null;
+            if (news.Says("is on time again"))
+                return () => Count(day.Plan.Groups.SelectMany(one => Late(one, atMs)), "are late");
+            return news.Says(" is back") ? () => RefuteReturn(news) : null;
         }
 
         (string Words, Func<string?> Check)[] claims =
         [
             ("no longer retrying", () => Count(Retrying(group, atMs), "wait for a retry")),
-            ("No further runs are expected to miss", () => RefuteForecast(group, atMs)),
-            ("no longer wait in a pause", () => Count(Paused(group, atMs), "wait in a pause")),
-            ("is no longer paused", () => IsQueuePaused(group, atMs) ? "the queue is paused" : null),
+            ("No further runs are expected to miss", () => RefuteForecast(group, news)),
+            ("no longer wait in a pause", () => Count(Paused(group, news), "wait in a pause")),
+            ("is no longer paused", () => IsQueuePaused(group, news) ? "the queue is paused" : null),
+            ($"This has ended: {group.Prefix} is paused", () => Count(Paused(group, news), "wait in a pause")),
+            ($"This has ended: {group.Prefix} is retrying", () => Count(Retrying(group, atMs), "wait for a retry")),
             ("succeeds again", () => HasSucceeded(group, news) ? null : "no call has succeeded"),
             ("has caught up", () => Count(Outstanding(group, atMs), "are outstanding")),
             ("no longer outstanding", () => Count(Outstanding(group, atMs), "are outstanding")),
@@ -64,9 +66,9 @@ internal sealed class AllClearRule(DayRecord day)
             .Where(run => run.Calls[^1].StartMs > atMs || (isPaused && run.IsWaitingAt(atMs + DayPlan.LateAfterMs)));
     }
 
-    private IEnumerable<DayRun> Paused(TaskGroup group, long atMs) =>
-        day.PausesOf(group).Any(pause => pause.Covers(atMs - NoticeMs, atMs))
-            ? day.Runs[group].Where(run => run.DueMs <= atMs - NoticeMs && run.IsWaitingAt(atMs))
+    private IEnumerable<DayRun> Paused(TaskGroup group, AlertNews news) =>
+        day.PausesOf(group).Any(pause => pause.Covers(news.AtMs - NoticeMs, news.AtMs))
+            ? day.Runs[group].Where(run => run.DueMs <= news.AtMs - NoticeMs && run.IsWaitingAt(news.AtMs))
             : [];
 
     private IEnumerable<DayRun> Outstanding(TaskGroup group, long atMs) =>
@@ -82,28 +84,30 @@ internal sealed class AllClearRule(DayRecord day)
             : day.Runs[group].Where(run => run.DueMs <= sinceMs && run.Calls.Count > 0 && run.RetriesFromMs > atMs);
     }
 
-    private bool IsQueuePaused(TaskGroup group, long atMs) =>
-        day.PausesOf(group).Any(pause => pause.IsOfQueue && pause.Covers(atMs - NoticeMs, atMs));
+    private bool IsQueuePaused(TaskGroup group, AlertNews news) =>
+        day.PausesOf(group).Any(pause => pause.IsOfQueue && pause.Covers(news.UntilMs, news.AtMs));
 
-    private bool HasSucceeded(TaskGroup group, AlertNews news) => day.Runs[group].Any(run =>
-        run.Name == news.Name && run.Calls.Any(call => call.IsOk && call.EndMs >= news.SinceMs && call.EndMs <= news.AtMs));
+    private bool HasSucceeded(TaskGroup group, AlertNews news) => day.Runs[group]
+        .Where(run => run.Name == news.Name).SelectMany(static run => run.Calls)
+        .Any(call => call.IsOk && call.EndMs >= news.SinceMs && call.EndMs <= news.AtMs);
 
     /// <summary>
-    /// A forecast may be a little off, and cannot know the future. It is untrue if over a tenth of the waiting runs
-    /// miss their deadline, although no new trouble, pause or restart comes before that.
+    /// A pause gives no reason for this hope. A forecast may be a little off, and cannot know the future. So without a
+    /// pause it is untrue if over a tenth of the waiting runs miss their deadline before anything new goes wrong.
     /// </summary>
-    private string? RefuteForecast(TaskGroup group, long atMs)
+    private string? RefuteForecast(TaskGroup group, AlertNews news)
     {
-        var surprises = day.TroublesOf(group).Select(static trouble => trouble.FromMs)
+        DayRun[] waiting = [.. day.Runs[group].Where(run => run.IsWaitingAt(news.AtMs))];
+        DayRun[] missing = [.. waiting.Where(run => run.LostMs == run.DueMs + group.DeadlineMs)];
+        if (day.PausesOf(group).Any(pause => pause.Covers(news.UntilMs, news.UntilMs)))
+            return Count(missing, "are paused and will miss their deadline");
+
+        var surpriseMs = day.TroublesOf(group).Select(static trouble => trouble.FromMs)
             .Concat(day.PausesOf(group).Select(static pause => pause.FromMs))
-            .Concat(day.Plan.Restarts.Select(static restart => restart.FromMs));
-        var surpriseMs = surprises.Where(fromMs => fromMs > atMs - NoticeMs).DefaultIfEmpty(DayPlan.LengthMs).Min();
-        DayRun[] waiting = [.. day.Runs[group].Where(run => run.IsWaitingAt(atMs))];
-        var missing = waiting.Count(run => run.LostMs == run.DueMs + group.DeadlineMs && run.LostMs < surpriseMs);
-        var inPause = waiting.Length > 0 && IsQueuePaused(group, atMs);
-        if (inPause)
-            return $"{waiting.Length} runs wait in the paused queue";
-        return missing * 10 > waiting.Length ? $"{missing} of {waiting.Length} waiting runs will miss it" : null;
+            .Concat(day.Plan.Restarts.Select(static restart => restart.FromMs))
+            .Where(fromMs => fromMs > news.AtMs - NoticeMs).DefaultIfEmpty(DayPlan.LengthMs).Min();
+        var foreseeable = missing.Count(run => run.LostMs < surpriseMs);
+        return foreseeable * 10 > waiting.Length ? $"{foreseeable} of {waiting.Length} waiting runs will miss it" : null;
     }
 
     private string? RefuteReturn(AlertNews news) => day.Plan.Restarts.Exists(restart =>

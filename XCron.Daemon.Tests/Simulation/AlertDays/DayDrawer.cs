@@ -77,7 +77,7 @@ internal sealed class DayDrawer
             ? $"\"max_concurrent\":{slots}"
             : string.Create(CultureInfo.InvariantCulture, $"\"max_per_second\":{1000.0 * count / drainMs:0.00}");
         var fits = _isHarmless || Chance(35);
-        var deadlineMs = fits ? (drainMs + delayMs) * _random.Next(120, 170) / 100 : drainMs * _random.Next(55, 95) / 100;
+        var deadlineMs = (fits ? (drainMs + delayMs) * _random.Next(120, 170) : drainMs * _random.Next(55, 95)) / 100;
         return WithRetries(new($"{team}price/")
         {
             DueMs = [.. Enumerable.Repeat(_saleMs, count)],

@@ -83,7 +83,8 @@ internal sealed record ServiceFault(FaultKind Kind, string Prefix, long FromMs, 
 
     public int RetryAfterSeconds { get; init; }
 
-    public override string ToString() => $"{Kind} of '{Prefix}' until {ToMs / 1000} s: {Percent}% get {Status}"
+    public override string ToString() => $"{Kind} of '{Prefix}' until {ToMs / 1000} s"
+        + (Kind is FaultKind.Refusal or FaultKind.Hang ? "" : $": {Percent}% get {Status}")
         + (RetryAfterSeconds > 0 ? $" with Retry-After {RetryAfterSeconds}" : "");
 }
 

@@ -11,8 +11,8 @@ namespace XCron.Daemon.Tests.Simulation.AlertDays;
 internal sealed record DayRecord(DayPlan Plan, IReadOnlyList<ServiceCall> Calls)
 {
     /// <summary>
-    /// How old the content of a message can be. alerts.md: "What happens within ten seconds shares a message". The other
-    /// five seconds are for xcron's loops, which look every second or two.
+    /// How old the content of a message can be. alerts.md: "What happens within ten seconds shares a message". The
+    /// other five seconds are for xcron's loops, which look every second or two.
     /// </summary>
     public const long GatherMs = 15_000;
 
@@ -25,8 +25,8 @@ internal sealed record DayRecord(DayPlan Plan, IReadOnlyList<ServiceCall> Calls)
     /// <summary>In the order of their arrival.</summary>
     public IReadOnlyList<AlertNews> News { get; init; } = [];
 
-    public ILookup<TaskGroup, DayRun> Runs =>
-        field ??= Plan.Groups.SelectMany(group => DayRun.AllOf(group, CallsOf(group))).ToLookup(static run => run.Group);
+    public ILookup<TaskGroup, DayRun> Runs => field ??=
+        Plan.Groups.SelectMany(group => DayRun.AllOf(group, CallsOf(group))).ToLookup(static run => run.Group);
 
     /// <summary>The news that tell an address of a problem. A short problem can come together with its end.</summary>
     public IEnumerable<AlertNews> Alerts => News.Where((news, index) =>
@@ -36,8 +36,9 @@ internal sealed record DayRecord(DayPlan Plan, IReadOnlyList<ServiceCall> Calls)
 
     public IEnumerable<Pause> PausesOf(TaskGroup group) => Pauses.Where(pause => pause.Group == group);
 
-    /// <summary>Null for news of a node.</summary>
-    public TaskGroup? GroupOf(AlertNews news) => Plan.Groups.Find(group => group.HasName(news.Name));
+    /// <summary>Null for news of a node. Only the text of times_waiting names its task.</summary>
+    public TaskGroup? GroupOf(AlertNews news) =>
+        Plan.Groups.Find(group => news.Kind == "times_waiting" ? news.Says(group.Prefix) : group.HasName(news.Name));
 
     /// <summary>When the address was told that the problem is over; long.MaxValue for never.</summary>
     public long EndOf(AlertNews alert) =>
@@ -91,26 +92,32 @@ internal sealed record AlertNews(long AtMs, string Team, string Kind, string Nam
 
     public long SinceMs { get; init; }
 
+    /// <summary>When xcron has decided that it is over. The message comes up to ten seconds later.</summary>
+    public long UntilMs { get; init; } = AtMs;
+
     /// <param name="atUnixMs">When the message came.</param>
     /// <param name="startUnixMs">When the day began.</param>
     public static IEnumerable<AlertNews> Read(long atUnixMs, string team, JsonElement message, long startUnixMs) =>
         from incident in message.GetProperty("incidents").EnumerateArray()
         let text = $"{incident.GetProperty("message")}".ReplaceLineEndings(" | ")
-        let since = decimal.Parse($"{incident.GetProperty("since")}", CultureInfo.InvariantCulture)
         select new AlertNews(
             atUnixMs - startUnixMs, team, $"{incident.GetProperty("kind")}", $"{incident.GetProperty("name")}", text)
         {
             IsOver = incident.GetProperty("over").GetBoolean(),
-            SinceMs = (long)(since * 1000) - startUnixMs,
+            SinceMs = UnixMsOf(incident.GetProperty("since")) - startUnixMs,
+            UntilMs = (incident.TryGetProperty("until", out var until) ? UnixMsOf(until) : atUnixMs) - startUnixMs,
         };
 
-    /// <summary>A family is named after its task while it has only one, so the number of a task does not count.</summary>
+    /// <summary>A family of one task can be named after it, so the number of a task does not count.</summary>
     public bool IsAboutSameAs(AlertNews other) => Team == other.Team && Kind == other.Kind
         && (Kind == "task_failing" ? Name == other.Name : WithoutItem(Name) == WithoutItem(other.Name));
 
     public bool Says(string words) => Text.Contains(words, StringComparison.Ordinal);
 
     public override string ToString() => $"{(IsOver ? "end of " : "")}{Kind} to '{Team}': {Text}";
+
+    private static long UnixMsOf(JsonElement time) =>
+        (long)(1000 * decimal.Parse($"{time}", CultureInfo.InvariantCulture));
 
     private static string WithoutItem(string name) =>
         name.Contains('/', StringComparison.Ordinal) ? name.TrimEnd("*0123456789".ToCharArray()) : name;

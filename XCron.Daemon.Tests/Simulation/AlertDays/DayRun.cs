@@ -6,13 +6,13 @@ internal sealed record DayRun(TaskGroup Group, string Name, long DueMs, IReadOnl
 {
     private const long Never = long.MaxValue;
 
-    /// <summary>Only the last call counts, because xcron repeats a success that a killed node has not recorded.</summary>
+    /// <summary>Only the last call counts: xcron repeats a success that a killed node has not recorded.</summary>
     public long DoneMs => Calls is [.., { IsOk: true } last] ? last.EndMs : Never;
 
     /// <summary>Since when its retry.for counts. That of a paused run counts although it is not sent.</summary>
     public long RetriesFromMs => Calls.Count > 0 ? Calls[0].StartMs : DueMs;
 
-    /// <summary>When it has failed for good, or has missed its deadline or done_within; long.MaxValue for never.</summary>
+    /// <summary>When it fails for good, or misses its deadline or done_within; long.MaxValue for never.</summary>
     public long LostMs
     {
         get

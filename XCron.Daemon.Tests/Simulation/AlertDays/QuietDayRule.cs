@@ -12,11 +12,11 @@ internal sealed class QuietDayRule(DayRecord day)
     public bool Applies => day.Plan.Groups.TrueForAll(IsQuiet)
         && day.Plan.Restarts.TrueForAll(static restart => restart.ToMs - restart.FromMs <= MaxTroubleMs);
 
-    /// <summary>An alert that several addresses get counts once.</summary>
+    /// <summary>A kind of alert about one subject counts once a day, however many addresses get it.</summary>
     public IEnumerable<string> FindViolations() => !Applies ? [] :
         from alert in day.Alerts
         where !IsExcepted(alert)
-        group alert by (alert.Kind, alert.Name, alert.SinceMs) into same
+        group alert by (alert.Kind, day.GroupOf(alert)) into same
         select $"at {same.First().AtMs / 1000} s, {same.First()}";
 
     /// <summary>A task in order that is paused without an end is in trouble: nobody knows that it will go on.</summary>

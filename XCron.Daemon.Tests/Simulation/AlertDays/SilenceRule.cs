@@ -11,7 +11,9 @@ internal sealed class SilenceRule(DayRecord day)
     private const long WindowMs = 2 * DayPlan.LateAfterMs;
     private const long QuarterMs = DayPlan.LateAfterMs / 4;
 
-    private static readonly string[] KindsOfFailure = ["runs_retrying", "task_failing", "runs_outstanding"];
+    private static readonly string[] KindsOfFailure =
+        ["runs_retrying", "task_failing", "runs_outstanding", "times_waiting"];
+
     private static readonly string[] KindsOfLoss = ["tasks_failing", "runs_expired"];
 
     /// <summary>How many endpoints have failed for long enough to be judged.</summary>
@@ -20,8 +22,17 @@ internal sealed class SilenceRule(DayRecord day)
     public IEnumerable<string> FindViolations() =>
         day.Plan.Groups.SelectMany(group => FindMissedAlerts(group).Concat(FindHiddenLosses(group).Take(1)));
 
-    private static bool FailsMostCalls(ServiceCall[] calls, long fromMs, long toMs) =>
-        calls.Where(call => call.StartMs < toMs && call.EndMs >= fromMs).Sum(static call => call.IsOk ? -1 : 1) > 0;
+    private static bool FailsMostCalls(ServiceCall[] calls, long quarterFromMs) => calls
+        .Where(call => call.StartMs < quarterFromMs + QuarterMs && call.EndMs >= quarterFromMs)
+        .Sum(static call => call.IsOk ? -1 : 1) > 0;
+
+    /// <summary>All problems count. Of the notices only runs_expired does, which is one without retry.for.</summary>
+    private static IEnumerable<JsonElement> ItemsOf(JsonElement status) =>
+    [
+        .. status.GetProperty("problems").EnumerateArray(),
+        .. status.GetProperty("notices").EnumerateArray()
+            .Where(static notice => notice.GetProperty("kind").ValueEquals("runs_expired")),
+    ];
 
     private static bool IsAbout(JsonElement problem, TaskGroup group)
     {
@@ -38,7 +49,8 @@ internal sealed class SilenceRule(DayRecord day)
         foreach (var team in new[] { "", group.Team })
         {
             var alerts = day.Alerts
-                .Where(alert => alert.Team == team && KindsOfFailure.Contains(alert.Kind) && group.HasName(alert.Name))
+                .Where(alert => alert.Team == team && KindsOfFailure.Contains(alert.Kind))
+                .Where(alert => day.GroupOf(alert) == group)
                 .Select(alert => (alert.AtMs, EndMs: EndOf(alert, group))).ToList();
             var missed = windows.Where(fromMs =>
                 !alerts.Exists(alert => alert.AtMs <= fromMs + WindowMs + DayRecord.GatherMs && alert.EndMs > fromMs));
@@ -60,8 +72,8 @@ internal sealed class SilenceRule(DayRecord day)
         ServiceCall[] calls = [.. day.CallsOf(group)];
         return calls.Where(static call => !call.IsOk).Select(static call => call.EndMs).Order()
             .DistinctBy(static fromMs => fromMs / 1000)
-            .Where(fromMs => CanWatch(group, fromMs) && Enumerable.Range(0, (int)(WindowMs / QuarterMs)).All(
-                quarter => FailsMostCalls(calls, fromMs + (quarter * QuarterMs), fromMs + ((quarter + 1) * QuarterMs))));
+            .Where(fromMs => CanWatch(group, fromMs) && Enumerable.Range(0, (int)(WindowMs / QuarterMs))
+                .All(quarter => FailsMostCalls(calls, fromMs + (quarter * QuarterMs))));
     }
 
     /// <summary>After a resume or a start, a node watches for late_after. The window must leave it that time.</summary>
@@ -75,7 +87,7 @@ internal sealed class SilenceRule(DayRecord day)
     }
 
     /// <summary>
-    /// Each response of status must have a problem about a group with lost runs. At the end of the day, it must also
+    /// Each response of status must have an item about a group with lost runs. At the end of the day, it must also
     /// count each lost one-time run, unless a pause still holds them.
     /// </summary>
     private IEnumerable<string> FindHiddenLosses(TaskGroup group)
@@ -84,13 +96,13 @@ internal sealed class SilenceRule(DayRecord day)
         foreach (var (atMs, status) in day.Statuses.Where(status => !IsRestarting(status.AtMs)))
         {
             var lost = lostRuns.Count(run => run.LostMs + DayRecord.GatherMs <= atMs && !IsSettled(run, atMs));
-            var problems = status.GetProperty("problems").EnumerateArray().Where(one => IsAbout(one, group)).ToList();
+            var problems = ItemsOf(status).Where(one => IsAbout(one, group)).ToList();
             var counted = problems.Where(static one => KindsOfLoss.Contains($"{one.GetProperty("kind")}"))
                 .Sum(static one => one.TryGetProperty("count", out var count) ? count.GetInt32() : 1);
             var mustCountAll = atMs == day.Statuses[^1].AtMs && !group.IsPeriodic
                 && !day.PausesOf(group).Any(pause => pause.Covers(atMs, atMs));
             if (lost > 0 && problems.Count == 0)
-                yield return $"{lost} runs of {group.Prefix} are lost at {atMs / 1000} s, and status has no problem";
+                yield return $"{lost} runs of {group.Prefix} are lost at {atMs / 1000} s, and status does not say so";
             else if (mustCountAll && counted < lost)
                 yield return $"{lost} runs of {group.Prefix} are lost, and status counts {counted}";
         }

@@ -70,7 +70,11 @@ internal sealed class SimulatedDay
             ["name"] = group.NameOf(item),
             ["type"] = group.IsPeriodic ? 1 : 2,
             ["format"] = group.IsPeriodic ? "* * * * *" : $"{(_startMs + group.DueMs[item]) / 1000}",
-            ["callback"] = new JsonObject { ["url"] = _service.UrlOf(group, item), ["timeout"] = DayPlan.TimeoutMs / 1000 },
+            ["callback"] = new JsonObject
+            {
+                ["url"] = _service.UrlOf(group, item),
+                ["timeout"] = DayPlan.TimeoutMs / 1000,
+            },
         };
         if (group.DoneWithinMs > 0)
         {
