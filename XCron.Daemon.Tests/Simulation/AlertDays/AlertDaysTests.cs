@@ -12,7 +12,8 @@ internal sealed class AlertDaysTests
         var days = Enumerable.Range(from, seeds)
             .Select(static seed => (Seed: seed, Verdict: new DayVerdict(SimulatedDay.Run(seed)))).ToList();
 
-        var violations = days.SelectMany(static day => day.Verdict.Violations.Select(text => $"seed {day.Seed}: {text}"));
+        var violations =
+            days.SelectMany(static day => day.Verdict.Violations.Select(text => $"seed {day.Seed}: {text}"));
         using var _ = Assert.EnterMultipleScope();
         Assert.That(string.Join('\n', violations), Is.Empty);
         Assert.That(days.Count(static day => day.Verdict.IsQuietDay), Is.AtLeast(seeds / 4), "quiet days");

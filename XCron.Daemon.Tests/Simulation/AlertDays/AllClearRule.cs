@@ -107,7 +107,7 @@ internal sealed class AllClearRule(DayRecord day)
             .Concat(day.Plan.Restarts.Select(static restart => restart.FromMs))
             .Where(fromMs => fromMs > news.AtMs - NoticeMs).DefaultIfEmpty(DayPlan.LengthMs).Min();
         var foreseeable = missing.Count(run => run.LostMs < surpriseMs);
-        return foreseeable * 10 > waiting.Length ? $"{foreseeable} of {waiting.Length} waiting runs will miss it" : null;
+        return foreseeable * 10 > waiting.Length ? $"{foreseeable} of {waiting.Length} runs will miss it" : null;
     }
 
     private string? RefuteReturn(AlertNews news) => day.Plan.Restarts.Exists(restart =>

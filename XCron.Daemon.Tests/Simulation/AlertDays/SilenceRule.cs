@@ -55,9 +55,15 @@ internal sealed class SilenceRule(DayRecord day)
             var missed = windows.Where(fromMs =>
                 !alerts.Exists(alert => alert.AtMs <= fromMs + WindowMs + DayRecord.GatherMs && alert.EndMs > fromMs));
             foreach (var fromMs in missed.Take(1))
-                yield return $"{group.Prefix} fails most calls from {fromMs / 1000} s on, and '{team}' has no alert";
+            {
+                yield return $"{group.Prefix} fails most calls from {fromMs / 1000} s on, and '{team}' has no alert; "
+                    + $"a run has been retrying for up to {LongestRetryingMs(group, fromMs + WindowMs) / 1000} s";
+            }
         }
     }
+
+    private long LongestRetryingMs(TaskGroup group, long byMs) => day.Runs[group].Where(run => run.HasFailedBy(byMs))
+        .Max(run => Math.Min(Math.Min(run.DoneMs, run.LostMs), byMs) - run.RetriesFromMs);
 
     /// <summary>The alert about a failed order never ends. It does not stand for a trouble that begins later.</summary>
     private long EndOf(AlertNews alert, TaskGroup group) =>
