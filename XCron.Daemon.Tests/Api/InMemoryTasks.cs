@@ -45,6 +45,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public TimeIndex PauseEnds { get; } = TimeIndex.ByPauseEnd();
 
+    public SharedPauses Pauses { get; } = new();
+
     public FailureLog Failures { get; } = new();
 
     public Journal Journal { get; } = new(static () => ClusterVersions.Newest);

@@ -242,6 +242,12 @@ internal sealed record TaskTime
     [Description("The note of that pause.")]
     public string? PauseNote { get; init; }
 
+    [Description("When that pause began, if it also holds other tasks.")]
+    public Moment? SharedPauseTime { get; init; }
+
+    [Description("When xcron ends that pause, if it has an end.")]
+    public Moment? PausedUntil { get; init; }
+
     [Description("The queue of the task.")]
     public string? Queue { get; init; }
 

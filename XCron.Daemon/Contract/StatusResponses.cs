@@ -55,6 +55,21 @@ internal sealed record Finding
     [Description("For runs_retrying: whether xcron holds retries back, to spare the service.")]
     public bool Sparing { get; init; }
 
+    [Description("For runs_retrying: whether most recent attempts at their endpoint have succeeded.")]
+    public bool ServiceWorks { get; init; }
+
+    [Description("For runs_retrying: whether the service works, and the runs only wait for their next attempt.")]
+    public bool CatchingUp { get; init; }
+
+    [Description("For runs_retrying: whether the error is of an attempt at an earlier URL, and not at endpoint.")]
+    public bool UrlChanged { get; init; }
+
+    [Description("For runs_paused: whether their pause also holds tasks that the item does not count.")]
+    public bool PausedWithOthers { get; init; }
+
+    [Description("For runs_paused: when they were paused, if one call has paused them all.")]
+    public Moment? PauseTime { get; init; }
+
     [Description("For runs_paused: whether half of their retry.for or deadline has passed. For queue_backlog: "
         + "whether runs will miss their deadline.")]
     public bool RunningOut { get; init; }
@@ -79,7 +94,7 @@ internal sealed record Finding
     public Moment? Since { get; init; }
 
     [Description("When an outage has ended, a certificate ends, the last backup of lost tasks was made, "
-        + "the last failed task was removed, or a backlog is expected to end.")]
+        + "the last failed task was removed, a pause ends, or a backlog is expected to end.")]
     public Moment? Until { get; init; }
 
     [Description("For certificate_expiring: whether until has passed.")]
@@ -108,6 +123,14 @@ internal sealed record Finding
 
     /// <summary>The family, even if only one task is concerned, so that a second task joins the incident.</summary>
     internal string? FamilyKey { get; init; }
+
+    /// <summary>Whether it deserves no alert now, but has not ended either.</summary>
+    internal bool OnlyKeepsAlertOpen { get; init; }
+
+    /// <summary>
+    /// For kinds that a pause suspends: all runs that are not done and not paused, even if Count leaves some out.
+    /// </summary>
+    internal long? ActiveCount { get; init; }
 }
 
 /// <summary>What to do about a problem.</summary>

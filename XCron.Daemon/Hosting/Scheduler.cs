@@ -157,6 +157,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _runs = new RecentRuns(_state)
         {
             MaxCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
+            LateAfter = () => options.Alerts.LateAfter,
         };
         _signIn = new SignInSetup(_firingOptions.Sender, _time, _logger);
         ApiParts = ApiPartsOf(options, stateAccess);
@@ -270,6 +271,8 @@ internal sealed class Scheduler : IAsyncDisposable
                 .RepeatAsync(_writes.TurnAsync, _around.PollInterval, stopping),
             new TurnGuard("Reporting outages", _time, _logger)
                 .RepeatAsync(_outages.TurnAsync, _around.PollInterval, stopping),
+            new TurnGuard("Watching the services", _time, _logger)
+                .RepeatAsync(() => _runs.Services.TurnAsync(Readiness.IsUpToDate), _around.PollInterval, stopping),
             new TurnGuard("Forecasting backlogs", _time, _logger).RepeatAsync(
                 () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))), _around.PollInterval,
                 stopping),

@@ -45,6 +45,10 @@ internal static partial class CommandLines
 
     public static string ResumeQueue(string name) => $"xcron queue resume {(name.StartsWith('-') ? "-- " : "")}{name}";
 
+    /// <summary>A command for all tasks that one call has paused.</summary>
+    public static string ForPause(string verb, long pauseMs, Zone zone) =>
+        $"xcron {verb} --pause-time {Exact(pauseMs, zone)}";
+
     public static string Rewind(IEnumerable<FoundTask> tasks) => $"{ForTasks("update", tasks)} --rewind";
 
     /// <summary>The clients declare their tasks again by themselves, so the names are usually taken.</summary>

@@ -17,7 +17,7 @@ internal static class FamilyMessages
         FindingKinds.RunsRetrying => OfRetrying(found, zone),
         FindingKinds.RunsWaiting => OfWaiting(found, names),
         FindingKinds.QueueBacklog => BacklogMessages.Of(found, zone),
-        FindingKinds.RunsPaused => OfPaused(found, names),
+        FindingKinds.RunsPaused => OfPaused(found, names, zone),
         FindingKinds.RunsExpired => OfExpired(found, names),
         FindingKinds.ResponseCutOff => OfCutOff(found, zone),
         FindingKinds.RetryFailed => OfFailedRetry(found, names),
@@ -89,30 +89,53 @@ internal static class FamilyMessages
 
     private static Message OfRetrying(Finding found, Zone zone)
     {
+        const string Command = "xcron runs --status retrying";
         var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
-        var endpoint = PlainText.Of(found.Endpoint ?? "");
-        var error = PlainText.Of(found.Detail ?? "").TrimEnd('.');
-        Wording? cause = null;
-        if (endpoint.Length > 0)
+        var message = new Message(
+            TitleOf(found, "is retrying", "are retrying", "在重试中"),
+            Wording.Sentences(
+                new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"), LastAttemptOf(found)));
+        if (found.CatchingUp)
         {
-            cause = error.Length == 0
-                ? new Wording($"They wait for {endpoint}.", $"它们在等待 {endpoint}。")
-                : new Wording(
-                    $"The last attempt at {endpoint} failed: {error}.",
-                    $"对 {endpoint} 的最近一次尝试失败：{StoredErrors.InChinese(error)}。");
+            return message.Advise(
+                NextActions.Wait, "The service works now, and xcron is catching up.", "服务现已正常，xcron 正在追赶进度。",
+                Command);
         }
 
-        Wording next = found.Sparing
+        Wording next = found.Sparing && !found.ServiceWorks
             ? new(
                 "xcron is sparing the service, and speeds up as retries succeed.",
                 "xcron 正在放慢重试以保护服务，重试成功后会加快。")
             : new("xcron keeps trying, as far as the retry of each task allows.", "xcron 会在每个任务的 retry 允许的范围内继续尝试。");
-        return new Message(
-                TitleOf(found, "is retrying", "are retrying", "在重试中"),
-                Wording.Sentences(new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"), cause))
-            .Advise(
-                NextActions.FixService, $"{next.English} Check that service.", $"{next.Chinese}请检查该服务。",
-                "xcron runs --status retrying");
+        Wording advice = found switch
+        {
+            { UrlChanged: true } => new("The next attempt shows whether the new URL works.", "下一次尝试将表明新的 URL 是否可用。"),
+            { ServiceWorks: true } => new(
+                "Most other calls to that service succeed, so check what is wrong with these runs, and how much time "
+                    + "they have left.",
+                "对该服务的其他调用多数成功，请检查这些执行本身的问题，以及它们还剩多少时间。"),
+            _ => new("Check that service.", "请检查该服务。"),
+        };
+        return message.Advise(
+            found.UrlChanged ? NextActions.Wait : NextActions.FixService, $"{next.English} {advice.English}",
+            $"{next.Chinese}{advice.Chinese}", Command);
+    }
+
+    private static Wording? LastAttemptOf(Finding found)
+    {
+        var endpoint = PlainText.Of(found.Endpoint ?? "");
+        var error = PlainText.Of(found.Detail ?? "").TrimEnd('.');
+        if (endpoint.Length == 0)
+            return null;
+        if (error.Length == 0)
+            return new($"They wait for {endpoint}.", $"它们在等待 {endpoint}。");
+
+        var inChinese = StoredErrors.InChinese(error);
+        return found.UrlChanged
+            ? new(
+                $"The last attempt went to an earlier URL, and failed: {error}. The next goes to {endpoint}.",
+                $"最近一次尝试发往之前的 URL，结果失败：{inChinese}。下一次将发往 {endpoint}。")
+            : new($"The last attempt at {endpoint} failed: {error}.", $"对 {endpoint} 的最近一次尝试失败：{inChinese}。");
     }
 
     private static Message OfWaiting(Finding found, Wording names)
@@ -133,7 +156,7 @@ internal static class FamilyMessages
                 "所在节点追上进度后就会发送。xcron 的运维人员可以在 runs_late 中看到原因。");
     }
 
-    private static Message OfPaused(Finding found, Wording names)
+    private static Message OfPaused(Finding found, Wording names, Zone zone)
     {
         if (found.Detail == Findings.OfQueue)
         {
@@ -144,27 +167,58 @@ internal static class FamilyMessages
                     "队列恢复之前不会发送。该队列不在你的前缀之内，请联系其负责人。");
         }
 
+        var message = new Message(
+            TitleOf(found, "is due, but paused", "are due, but paused", "已到期，但任务处于暂停"),
+            Wording.Sentences(names, RunMessages.EndOfPause(found.Until, zone)));
+        if (found is { Until: not null, RunningOut: false })
+        {
+            return message.Advise(
+                NextActions.Wait, "xcron sends them when the pause ends.", "暂停结束后，xcron 会发送这些执行。");
+        }
+
         Wording next = found.RunningOut
             ? new(
                 "Their time is running out, and those without any left are not sent at the resume.",
                 "它们的时间即将用尽，已用尽的在恢复时不会发送。")
             : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
-        var isByRestore = found.Detail == TaskWords.PausedByRestore;
+        var (action, advice, command) = AdviceForPaused(found, zone);
+        return message.Advise(action, $"{next.English} {advice.English}", $"{next.Chinese}{advice.Chinese}", command);
+    }
 
-        // The detail of a paused task is the note of its pause. Somebody should read it before resuming the task.
-        var hasNotes = found.Tasks?.Any(static task => task.Detail is not null) == true;
-        var command = isByRestore || hasNotes ? null : CommandOf(found, OtherActions.ResumeAll);
-        Wording advice = isByRestore
-            ? new(
+    private static (string Action, Wording Text, string Command) AdviceForPaused(Finding found, Zone zone)
+    {
+        var look = LookAt(found, "paused");
+        if (found.Detail == TaskWords.PausedByRestore)
+        {
+            return (NextActions.Inspect, new(
                 "A restore has paused them. Delete those that were done since the backup, and resume the others.",
-                "它们是恢复备份时暂停的。请删除备份之后已完成的任务，再恢复其余任务。")
-            : command is null
-                ? new("Look at why each was paused, and resume those that are wanted.", "请查看各自暂停的原因，再恢复仍然需要的任务。")
-                : new("Resume them when their service is ready.", "服务就绪后请恢复这些任务。");
-        return new Message(TitleOf(found, "is due, but paused", "are due, but paused", "已到期，但任务处于暂停"), names).Advise(
-            command is null ? NextActions.Inspect : NextActions.Resume,
-            $"{next.English} {advice.English}", $"{next.Chinese}{advice.Chinese}",
-            command ?? LookAt(found, "paused"));
+                "它们是恢复备份时暂停的。请删除备份之后已完成的任务，再恢复其余任务。"), look);
+        }
+
+        // The detail of a paused task is the note of its pause. Somebody should read it before resuming the task. A
+        // pause with an end is planned too.
+        var hasReason = found.Until is not null || found.Tasks?.Any(static task => task.Detail is not null) == true;
+        if (found.PausedWithOthers)
+        {
+            Wording together = new(
+                "The same pause holds other tasks, such as those that are not due yet. Resume them together, when "
+                    + "their service is ready.",
+                "同一次暂停还包括其他任务，例如尚未到期的任务。服务就绪后请一起恢复。");
+            if (found.PauseTime is not { } pause)
+                return (NextActions.Inspect, together, "xcron list --state paused");
+            return hasReason
+                ? (NextActions.Inspect, together, CommandLines.ForPause("list", pause.UnixMs, zone))
+                : (NextActions.Resume, together, CommandLines.ForPause("resume", pause.UnixMs, zone));
+        }
+
+        if (hasReason || CommandOf(found, OtherActions.ResumeAll) is not { } resume)
+        {
+            return (NextActions.Inspect, new(
+                "Look at why each was paused, and resume those that are wanted.",
+                "请查看各自暂停的原因，再恢复仍然需要的任务。"), look);
+        }
+
+        return (NextActions.Resume, new("Resume them when their service is ready.", "服务就绪后请恢复这些任务。"), resume);
     }
 
     private static Message OfExpired(Finding found, Wording names)

@@ -32,10 +32,17 @@ internal static class RunMessages
             run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
             run.FormerBody ? new("It still sends the body from before the update.", "它发送的仍是修改之前的请求体。") : null,
             PauseOf(run),
+            EndOfPause(run.PausedUntil, zone),
             WorkOf(run),
             AnswerOf(run));
         return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
     }
+
+    /// <summary>Null for a pause without an end.</summary>
+    public static Wording? EndOfPause(Moment? until, Zone zone) =>
+        until is { } end && InWords.TimeInZone(end.UnixMs, zone) is var time
+            ? new($"The pause ends on {time.English}.", $"暂停将在 {time.Chinese}结束。")
+            : null;
 
     private static bool TitleShowsError(TaskTime run) =>
         run.Cause is RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped;
@@ -186,6 +193,10 @@ internal static class RunMessages
         var giveUpTime = run.GiveUpTime is { } giveUp ? InWords.Time(giveUp.UnixMs, zone) : null;
         return run.Next?.Action switch
         {
+            NextActions.Resume when run.SharedPauseTime is not null => new(
+                "The same pause holds other tasks, so resume them together. If the work was done by hand, dismiss the "
+                    + "run first.",
+                "同一次暂停还包括其他任务，请一起恢复。如果已经手工完成，请先忽略这次执行。"),
             NextActions.Resume => new(
                 "Resume the task. If the work was done by hand, dismiss the run first.", "请恢复任务。如果已经手工完成，请先忽略这次执行。"),
             NextActions.ResumeQueue => new("The queue is paused. Resume it.", "队列已暂停，请恢复队列。"),
@@ -205,6 +216,10 @@ internal static class RunMessages
                 "计划已经修改，之后的一次执行可能属于同一周期。如果是，请忽略这次执行；否则请重试。"),
             NextActions.Inspect when CautionOf(run) is { } caution => Wording.Sentences(
                 caution, new("Look at the run, and decide whether its work is still needed.", "请查看这次执行，判断工作是否仍需完成。")),
+            NextActions.Inspect when run is { Cause: RunCauses.Paused, PausedUntil: not null } => new(
+                "xcron sends it after the pause, which is too late for done_within. If it cannot wait, ask the person "
+                    + "who has paused the task.",
+                "xcron 会在暂停结束后发送，但那时已超过 done_within。如果不能等，请联系暂停任务的人。"),
             NextActions.Verify => new(
                 "Ask the service whether it did the work. If it did, dismiss the run. If not, retry it.",
                 "请先向服务核实：已完成则忽略，未完成则重试。"),

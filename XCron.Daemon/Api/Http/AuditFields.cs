@@ -28,7 +28,8 @@ internal sealed class AuditFields
 
     private static readonly AuditFields Run = new(
         "task_id name scheduled_time repair cause waiting needs_person blocks outstanding run_id timezone failures "
-        + "host work own_body former_body caution paused_by pause_note queue retry_time heard_time give_up_time",
+        + "host work own_body former_body caution paused_by pause_note shared_pause_time paused_until queue "
+        + "retry_time heard_time give_up_time",
         ("next", Step), ("actions", Step));
 
     private static readonly AuditFields Backfill = new(

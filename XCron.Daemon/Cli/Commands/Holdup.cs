@@ -10,6 +10,9 @@ internal sealed record Holdup(TaskTime Root)
 {
     private const int MaxLookups = 30;
 
+    /// <summary>Whether a command should stop waiting, because the run needs a person or is paused.</summary>
+    public bool IsStuck => Root.NeedsPerson || Root.Cause == RunCauses.Paused;
+
     /// <summary>Whether the task that is waited for does not exist.</summary>
     private bool IsMissing => Root.Cause == RunCauses.Missing;
 

@@ -38,11 +38,16 @@ internal static class TaskFilters
     private static readonly Option<string> PausedBy =
         Options.Text("--paused-by", "WHO", "Only tasks paused by this key, by restore or by http_410");
 
+    private static readonly Option<string> PauseTime =
+        Options.Text("--pause-time", "TIME", "Only the tasks of one pause, by the time that \"xcron status\" gives");
+
     private static readonly Option<string[]> Tag =
         new("--tag") { HelpName = "NAME:VALUE", Description = "Only tasks with this tag. Can be repeated" };
 
     public static Option[] All =>
-        [Prefix, Match, Family, Search, Tag, Set, State, PausedBy, Failing, Type, Queue, Calendar, UrlPrefix];
+    [
+        Prefix, Match, Family, Search, Tag, Set, State, PausedBy, PauseTime, Failing, Type, Queue, Calendar, UrlPrefix,
+    ];
 
     public static string? TypeOf(Invocation cli) =>
         cli.Get(Type) switch { "periodic" => "1", "once" => "2", _ => null };
@@ -58,6 +63,7 @@ internal static class TaskFilters
             ("set", cli.Get(Set)),
             ("state", cli.Get(State)),
             ("paused_by", cli.Get(PausedBy)),
+            ("pause_time", cli.Get(PauseTime)),
             ("last_run", cli.Get(Failing) ? "failed" : null),
             ("type", TypeOf(cli)),
             ("family", cli.Get(Family)),

@@ -74,7 +74,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         if (holdup is not null)
             cli.Terminal.Note(holdup.Describe(cli.Times));
         var isComplete = inDoubt + leftOut + failed == 0;
-        return isComplete && holdup is not { Root.NeedsPerson: true } ? ExitCode.Ok : ExitCode.Failed;
+        return isComplete && holdup is not { IsStuck: true } ? ExitCode.Ok : ExitCode.Failed;
     }
 
     /// <summary>Whether the time goes on by itself. With in_order, the times that are still due do too.</summary>
@@ -144,7 +144,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     private async Task WaitForRoomAsync(TimeSpan waited)
     {
         const string NoRoom = "the task has no room for more open runs";
-        if (await Holdup.ReadAsync(cli.Api, task) is { Root.NeedsPerson: true } holdup)
+        if (await Holdup.ReadAsync(cli.Api, task) is { IsStuck: true } holdup)
             throw holdup.Refuse(cli, NoRoom);
         if (waited >= MaxWaitForRoom && !cli.Get(RunCommand.Wait))
             throw new CommandException(ExitCode.Failed, NoRoom);
@@ -163,7 +163,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
             var holdup = await Holdup.ReadAsync(cli.Api, task);
             var left = await cli.Api.RunsOfAsync(task.TaskId, status: "unsettled").Select(static row => row.Data)
                 .Where(row => times.Contains(row.ScheduledTime)).ToListAsync(cli.Interrupt);
-            if (!left.Exists(IsUnderWay) || holdup is { Root.NeedsPerson: true })
+            if (!left.Exists(IsUnderWay) || holdup is { IsStuck: true })
                 return left.Count;
             var ended = times.Count - left.Count(IsUnderWay);
             cli.Terminal.ShowProgress((double)ended / times.Count, $"{ended} of {times.Count} have ended");

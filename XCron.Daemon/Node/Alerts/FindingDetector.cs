@@ -71,12 +71,14 @@ internal sealed class FindingDetector(
     }
 
     public static Reading ReadingOf(Finding found, string share = "") =>
-        new(IncidentKind.Finding, StoredFindings.SubjectOf(found, share), Begins: found.CausedBy is null, Ends: false)
+        new(IncidentKind.Finding, StoredFindings.SubjectOf(found, share), DeservesAlert(found), Ends: false)
         {
             Name = share,
             Detail = StoredFindings.DetailOf(found),
             MustLast = found.IsOfUndoneRuns() ? TimeSpan.Zero : MustLast,
         };
+
+    private static bool DeservesAlert(Finding found) => found is { CausedBy: null, OnlyKeepsAlertOpen: false };
 
     /// <summary>
     /// The kinds that 0.7 alerts on. While a member has that version, no others become incidents, because it would not
@@ -117,10 +119,11 @@ internal sealed class FindingDetector(
         // order/abc/cancel to order/*/cancel.
         foreach (var same in current.GroupBy(found => _subjects.Of(found, current, openFindings, audience.Share)))
         {
-            var found = same.First();
+            var found = same.FirstOrDefault(DeservesAlert) ?? same.First();
             var reading = ReadingOf(found, audience.Share) with { Subject = same.Key };
             var isOpen = unmatched.Remove(reading.Subject, out var incident);
-            yield return reading with { Replaces = isOpen && reading.Begins && IsNews(incident!, found) };
+            var isNews = isOpen && IsNews(incident!, found, same.Sum(static one => one.ActiveCount ?? one.Count));
+            yield return reading with { Replaces = isNews && reading.Begins };
         }
 
         // The problems of the remaining incidents are gone. The end sends no message if the problem has only expired,
@@ -142,14 +145,17 @@ internal sealed class FindingDetector(
     /// <summary>
     /// Whether the problem of an open incident needs another alert. For example, an outage makes 500 runs retry. All
     /// but one recover, and that one keeps the incident open for days. A second outage with 500 runs must alert again,
-    /// so the count is compared with the lowest since the last alert, not with the reported one.
+    /// so the count is compared with the lowest since the last alert, not with the reported one. An incident that only
+    /// paused runs have kept open alerts again at any count.
     /// </summary>
-    private bool IsNews(Incident incident, Finding found)
+    /// <param name="activeCount">See <see cref="Finding.ActiveCount"/>.</param>
+    private bool IsNews(Incident incident, Finding found, long activeCount)
     {
         var reported = incident.ToFinding();
-        var lowest = Math.Min(_lowestCounts[incident.Opened], Math.Min(reported.Count, found.Count));
+        var lowest = Math.Min(_lowestCounts[incident.Opened], Math.Min(reported.Count, activeCount));
         _lowestCounts[incident.Opened] = lowest;
-        return Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(reported, found);
+        var wasSuspended = found.ActiveCount is not null && lowest == 0;
+        return wasSuspended || Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(reported, found);
     }
 
     private IEnumerable<Reading> EndSharesWithoutAddress(Incident[] incidents)

@@ -18,32 +18,32 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// <summary>A forecast beyond a year says nothing.</summary>
     private const double MaxForecastMs = 365 * 86_400_000.0;
 
-    // The recent rate of the queue, and from how many steps it was measured. A step is a first attempt, or a retry that
-    // succeeds. Null if the queue is paused, or the rate is not known.
-    private readonly (long Steps, double PerSecond)? _rate = queue.Limits.IsPaused ? null : progress.Read(nowMs);
+    /// <summary>A queue that reaches this share of its max_per_second is limited by it.</summary>
+    private const double ShareOfRate = 0.8;
+
+    /// <summary>While other runs wait, retries with retry.for get this share of the turns.</summary>
+    private const double ShareOfRetries = 1.0 / 8;
+
+    // Null if the queue is paused, or the rate is not known.
+    private readonly QueueRate? _rate = queue.Limits.IsPaused ? null : progress.Read(nowMs);
     private readonly List<FoundTask> _tasks = [];
 
-    // The runs by their age and by the time to their deadline. Both are rounded, so that the groups stay few.
+    // The runs by their age and by the time to their deadline. Both are rounded, so that the groups stay few. Retries
+    // that use the budget start in any order, so they are apart, and all have the age 0.
     private readonly Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> _groups = [];
+    private readonly Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> _retryGroups = [];
 
-    // All runs that wait. Unlike Count, this includes all retries and the runs that are not wanted.
+    // All runs that wait. Unlike Count, this includes the runs that are not wanted.
     private long _waiting;
-
-    // The failing runs of one-time tasks, and the wanted ones among them that have been failing for late_after.
-    private long _retrying;
-    private long _lateRetrying;
+    private bool _hasRetryAtFailingService;
 
     public string Name => queue.Name;
 
     public QueueLimits Limits { get; } = queue.Limits;
 
-    /// <summary>Since when the oldest run has waited, even if it is a retry. long.MaxValue if no run waits.</summary>
+    /// <summary>Since when the oldest run has waited. long.MaxValue if no run waits.</summary>
     public long OldestMs { get; private set; } = long.MaxValue;
 
-    /// <summary>
-    /// How many runs wait. This count, SinceMs and Tasks leave out the retries of one-time tasks, because the finding
-    /// runs_retrying counts those retries.
-    /// </summary>
     public long Count { get; private set; }
 
     /// <summary>Since when only the limits of the queue have held the oldest run back.</summary>
@@ -55,9 +55,28 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
 
     public bool HasLongJobs { get; private set; }
 
-    public bool IsLate => SinceMs <= lateByMs;
+    /// <summary>Whether a run is late. A retry counts only if its service works, and so waits for the queue.</summary>
+    public bool IsLate { get; private set; }
+
+    /// <summary>Whether a run is late that is no retry of a one-time task.</summary>
+    public bool IsFirstAttemptLate { get; private set; }
+
+    /// <summary>
+    /// Whether the queue has due runs that can still miss their deadline, but that the forecast does not see. They are
+    /// paused, or wait for the time of their retry.
+    /// </summary>
+    public bool HasSuspendedRuns { get; set; }
 
     public double? PerSecond => _rate?.PerSecond;
+
+    public bool ReachesItsRate => Limits.MaxPerSecond > 0 && !(PerSecond < ShareOfRate * Limits.MaxPerSecond);
+
+    /// <summary>
+    /// Whether the rate is good enough for a warning. The first long jobs may be slower than the others. But if they
+    /// hang until a run has used half of its time, somebody must be told.
+    /// </summary>
+    public bool IsRateTrusted => _rate is { } rate
+        && (rate.HasEnoughEnds || ReachesItsRate || _groups.Keys.Any(static group => group.AgeMs >= group.LeftMs));
 
     /// <summary>When all runs that wait now will have started. Null if that is not known.</summary>
     public long? EndMs
@@ -69,11 +88,12 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
         }
     }
 
-    /// <summary>
-    /// Whether the slots are mostly spent on attempts that fail, and runs_retrying says so. That is assumed if a run
-    /// has been failing for late_after, and the failing runs are at least half as many as the recent steps.
+    /// <summary>Whether the slots are mostly spent on attempts that fail, and runs_retrying will say so.</summary>
+    public bool IsServiceFailing => _hasRetryAtFailingService && _rate is { IsTroubled: true };
+
+    /// <summary>Whether <see cref="IsServiceFailing"/> was true within late_after, so that the rate may be too low.
     /// </summary>
-    public bool IsServiceFailing => _lateRetrying > 0 && 2 * _retrying >= (_rate?.Steps ?? 0);
+    public bool WasServiceFailing { get; set; }
 
     /// <summary>Whether the forecast has said for long enough that runs will miss their deadline.</summary>
     public bool IsRunningOut { get; set; }
@@ -84,23 +104,25 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// </summary>
     public bool HasLasted { get; set; }
 
-    public void Add(in TaskFrame task, in WaitingRun run, bool isWanted)
+    public void Add(in TaskFrame task, in WaitingRun run, bool isWanted, bool isAtFailingService)
     {
         _waiting++;
-        if (isWanted)
-            OldestMs = Math.Min(OldestMs, run.SinceMs);
-        if (run.IsRetry && task.Definition.Type == TaskType.OneShot)
-            return;
-
-        var key = (RoundDuration(nowMs - run.SinceMs), RoundDuration(Math.Max(0, run.DeadlineMs - nowMs)));
-        ref var group = ref CollectionsMarshal.GetValueRefOrAddDefault(_groups, key, out _);
+        var groups = run.UsesBudget ? _retryGroups : _groups;
+        var ageMs = run.UsesBudget ? 0 : RoundDuration(nowMs - run.SinceMs);
+        var leftMs = RoundDuration(Math.Max(0, run.DeadlineMs - nowMs));
+        ref var group = ref CollectionsMarshal.GetValueRefOrAddDefault(groups, (ageMs, leftMs), out _);
         group.All++;
         if (!isWanted)
             return;
 
         group.Wanted++;
         Count++;
-        SinceMs = Math.Min(SinceMs, Math.Max(run.SinceMs, progress.ResumedMs));
+        OldestMs = Math.Min(OldestMs, run.SinceMs);
+        var sinceMs = Math.Max(run.SinceMs, progress.ResumedMs);
+        var isLate = sinceMs <= lateByMs;
+        SinceMs = Math.Min(SinceMs, sinceMs);
+        IsLate |= isLate && !isAtFailingService;
+        IsFirstAttemptLate |= isLate && !(run.IsRetry && task.Definition.Type == TaskType.OneShot);
         HasDeadlines |= run.DeadlineMs != long.MaxValue;
         if (_tasks.Count == Findings.MaxOfKind)
             return;
@@ -108,13 +130,8 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
         HasLongJobs |= task.Definition.IsAsync;
     }
 
-    /// <summary>Notes a run of a one-time task that has failed, whether its next attempt is due or not.</summary>
-    public void AddRetrying(long failingSinceMs, bool isWanted)
-    {
-        _retrying++;
-        if (isWanted && failingSinceMs <= lateByMs)
-            _lateRetrying++;
-    }
+    /// <summary>Notes a wanted run whose attempts fail, without evidence that its service works.</summary>
+    public void NoteFailingService() => _hasRetryAtFailingService = true;
 
     /// <summary>
     /// Returns how many runs will miss their deadline at the recent rate, or null if that rate is not known. For
@@ -126,17 +143,30 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
         if (PerSecond is not { } perSecond)
             return null;
 
+        var retries = _retryGroups.Values.Sum(static runs => runs.All);
+        var ofOthers = CountAtRisk(_groups, perSecond, share: 1 - ShareOfRetries, rivals: retries);
+        var ofRetries = CountAtRisk(_retryGroups, perSecond, share: ShareOfRetries, rivals: _waiting - retries);
+        return ((long)Math.Round(ofOthers.All + ofRetries.All), (long)Math.Round(ofOthers.Wanted + ofRetries.Wanted));
+    }
+
+    /// <param name="share">The share of the turns that these runs get while their rivals wait too.</param>
+    /// <param name="rivals">How many runs of the other kind wait.</param>
+    private static (double All, double Wanted) CountAtRisk(
+        Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> groups, double perSecond, double share,
+        long rivals)
+    {
         // The oldest runs start first. Runs of the same age start in any order, and a run that expires takes no turn.
         var ahead = 0.0;
         var all = 0.0;
         var wanted = 0.0;
-        foreach (var sameAge in _groups.GroupBy(static one => one.Key.AgeMs).OrderByDescending(static one => one.Key))
+        foreach (var sameAge in groups.GroupBy(static one => one.Key.AgeMs).OrderByDescending(static one => one.Key))
         {
             var together = sameAge.Sum(static one => one.Value.All);
             var expired = 0.0;
-            foreach (var ((_, leftMs), runs) in sameAge)
+            foreach (var ((_, leftMs), runs) in sameAge.Where(static one => one.Key.LeftMs < MaxForecastMs))
             {
-                var turnsInTime = (perSecond * leftMs / 1000) - ahead;
+                var turns = perSecond * leftMs / 1000;
+                var turnsInTime = Math.Max(share * turns, turns - rivals) - ahead;
                 var lateShare = 1 - Math.Clamp(turnsInTime / together, 0, 1);
                 expired += lateShare * runs.All;
                 wanted += lateShare * runs.Wanted;
@@ -146,7 +176,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
             ahead += together - expired;
         }
 
-        return ((long)Math.Round(all), (long)Math.Round(wanted));
+        return (all, wanted);
     }
 
     /// <summary>Keeps the highest seven bits, which is exact to 2 %.</summary>

@@ -11,12 +11,13 @@ namespace XCron.Daemon.Node.Overview;
 /// <summary>
 /// Finds the due runs that wait for their queues, for status, alerts and metrics. For each queue it keeps a verdict on
 /// whether the backlog is "running out", which means that runs will miss their deadline. It reads tasks only while an
-/// owner reports waiting runs. Nothing here is stored: a node that starts learns the rates again, and takes its first
-/// verdicts from the open alerts. Thread-safe.
+/// owner reports waiting runs, or an alert is open. Nothing here is stored: a node that starts learns the rates again,
+/// and takes its first verdicts from the open alerts. Thread-safe.
 /// </summary>
 internal sealed class QueueBacklogs
 {
     private readonly ITaskReader _tasks;
+    private readonly ServiceWatch _services;
     private readonly TimeProvider _time;
     private readonly ReusedResults<BacklogQuery, QueueBacklog[]> _results;
     private readonly ConcurrentDictionary<string, QueueProgress> _progress = new(StringComparer.Ordinal);
@@ -24,9 +25,13 @@ internal sealed class QueueBacklogs
     // The verdict on each queue with a backlog. It needs no lock, because only searches use it, one at a time.
     private Dictionary<string, Verdict> _verdicts = [];
 
-    public QueueBacklogs(ITaskReader tasks, TimeProvider time)
+    // The timestamp at which each search last found the service of a queue failing. Only searches use it too.
+    private readonly Dictionary<(string Queue, BacklogQuery Query), long> _seenFailing = [];
+
+    public QueueBacklogs(ITaskReader tasks, ServiceWatch services, TimeProvider time)
     {
         _tasks = tasks;
+        _services = services;
         _time = time;
         _results = new(Search, time);
     }
@@ -36,28 +41,32 @@ internal sealed class QueueBacklogs
     /// <summary>Call this every few seconds, so that it knows for how long a forecast has held.</summary>
     public QueueBacklog[] Find(BacklogQuery query) => _results.Find(query);
 
-    public WorkingRetries FindWorkingRetries(long nowMs, TimeSpan lateAfter) =>
-        new(_tasks, queue => ProgressOf(queue).LastRetrySuccessMs, nowMs, (long)lateAfter.TotalMilliseconds);
+    /// <summary>When the last pause of a queue ended, or 0.</summary>
+    public long ResumedMsOf(TaskQueue queue) => ProgressOf(queue).ResumedMs;
 
-    /// <summary>Counts a first attempt towards the rate of its queue. See <see cref="QueueProgress"/>.</summary>
     public void AttemptGranted(TaskRecord task)
     {
-        if (task is not { Queue: { } queue, Run: { Attempt: 1 } run })
+        if (task is not { Queue: { } queue, Run: { } run })
             return;
         var sinceMs = Math.Max(run.ScheduledMs + run.DelayMs, task.CreateTimeMs);
-        ProgressOf(queue).NoteStep(run.ClaimedMs, sinceMs, queue.Running);
+        ProgressOf(queue).NoteStart(run.ClaimedMs, sinceMs, queue.Running);
     }
 
-    /// <summary>Counts a retry that has succeeded towards the rate of its queue.</summary>
+    public void OpenRunsChanged(TaskRecord before, TaskRecord after)
+    {
+        if (after.Queue is not { } queue)
+            return;
+        foreach (var run in after.Runs)
+        {
+            if (before.Runs.Find(run.Sequence) is { } former && run.HasFailedSince(former))
+                ProgressOf(queue).NoteEnd(isRetried: true);
+        }
+    }
+
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        if (before.Queue is not { } queue || run is not { Status: RunStatus.Ok, Attempt: > 1 })
-            return;
-        var progress = ProgressOf(queue);
-
-        // With waitedSinceMs 0, a retry is never taken as a sign that the queue was idle.
-        progress.NoteStep(run.EndMs, waitedSinceMs: 0, queue.Running);
-        progress.LastRetrySuccessMs = run.EndMs;
+        if (before.Queue is { } queue && before.Runs.Find(run.Sequence)?.HoldsSlot(queue.Name) == true)
+            ProgressOf(queue).NoteEnd(isRetried: false);
     }
 
     /// <summary>Starts a new measurement for each queue that has new limits, and forgets deleted queues.</summary>
@@ -70,7 +79,7 @@ internal sealed class QueueBacklogs
             if (former.Limits == limits)
                 continue;
             var resumedMs = former.Limits.IsPaused ? NowMs : former.ResumedMs;
-            _progress[queue.Name] = new(limits, resumedMs) { LastRetrySuccessMs = former.LastRetrySuccessMs };
+            _progress[queue.Name] = new(limits, resumedMs);
         }
 
         foreach (var (name, _) in _progress)
@@ -87,21 +96,22 @@ internal sealed class QueueBacklogs
     {
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
-        var backlogs = _tasks.Queues.All.Where(static queue => queue.Waiting > 0).ToDictionary(
-            static queue => queue.Name, queue => new QueueBacklog(queue, ProgressOf(queue), nowMs, lateByMs));
+        var alerts = _tasks.Queues.All.Any() ? _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog).ToList() : [];
+        var backlogs = _tasks.Queues.All
+            .Where(queue => queue.Waiting > 0 || alerts.Exists(alert => alert.Name == queue.Name))
+            .Select(queue => new QueueBacklog(queue, ProgressOf(queue), nowMs, lateByMs))
+            .ToDictionary(static backlog => backlog.Name);
         if (backlogs.Count > 0)
             ReadTasks(backlogs, query, nowMs);
 
-        _verdicts = backlogs.ToDictionary(static one => one.Key, one => Judge(one.Value, query.LateAfter));
-        return [.. backlogs.Values.Where(HasWantedRun).OrderBy(static one => one.Name, StringComparer.Ordinal)];
+        _verdicts = backlogs.ToDictionary(static one => one.Key, one => Judge(one.Value, alerts, query.LateAfter));
+        NoteFailingServices(backlogs, query);
+        var wanted = backlogs.Values.Where(one => one.Count > 0 || (query.AlsoSuspended && one.HasSuspendedRuns));
+        return [.. wanted.OrderBy(static one => one.Name, StringComparer.Ordinal)];
     }
-
-    /// <summary>Whether the backlog has a run of a task that the query selects.</summary>
-    private static bool HasWantedRun(QueueBacklog backlog) => backlog.OldestMs != long.MaxValue;
 
     private void ReadTasks(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query, long nowMs)
     {
-        var working = FindWorkingRetries(nowMs, query.LateAfter);
         using var scan = new TaskScan(_tasks) { DueByMs = nowMs };
         while (scan.MoveNext())
         {
@@ -112,33 +122,58 @@ internal sealed class QueueBacklogs
 
             var isWanted = query.Team?.Covers(task.Definition.Utf8Name) != false
                 && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
+            var isPaused = task.Phase == TaskPhase.Paused;
+            var mayBeSuspended = isWanted && task.Definition.Type == TaskType.OneShot && (task.IsRunning || isPaused);
+            var unsent = mayBeSuspended ? UnsentRun.Find(task) : null;
+            var isRetrying = !isPaused && unsent is { Run.IsFailing: true };
+            var isAtFailingService =
+                isRetrying && !_services.HealthOf(task.Definition.Utf8Url, nowMs, query.LateAfter).Works;
+            if (isAtFailingService)
+                backlog.NoteFailingService();
+
             if (WaitingRun.Find(task, _tasks, nowMs) is { } run)
-                backlog.Add(task, run, isWanted);
-            if (FindFailingOneTimeRun(task) is { } failing && !working.OnlyWaitsForItsTurn(task, failing))
-                backlog.AddRetrying(failing.FailingSinceMs, isWanted);
+                backlog.Add(task, run, isWanted, isAtFailingService);
+            else if (unsent is { Deadline: { LengthMs: not 0 } deadline } && unsent.Value.SinceMs <= nowMs)
+                backlog.HasSuspendedRuns |= (isPaused || isRetrying) && !deadline.IsOverAt(nowMs);
         }
     }
 
-    private static OpenRun? FindFailingOneTimeRun(in TaskFrame task) =>
-        task is { IsRunning: true, Phase: TaskPhase.Scheduled, Definition.Type: TaskType.OneShot }
-            ? task.ToRecord(queue: null).Runs.FindFailing()
-            : null;
+    /// <summary>
+    /// Sets <see cref="QueueBacklog.WasServiceFailing"/>. Each query has its own answer, because the failing service of
+    /// one team does not explain to another team why its runs will be late.
+    /// </summary>
+    private void NoteFailingServices(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query)
+    {
+        foreach (var (key, seen) in _seenFailing)
+        {
+            if (_time.GetElapsedTime(seen) >= query.LateAfter)
+                _seenFailing.Remove(key);
+        }
+
+        foreach (var (name, backlog) in backlogs)
+        {
+            if (backlog.IsServiceFailing)
+                _seenFailing[(name, query)] = _time.GetTimestamp();
+            backlog.WasServiceFailing = _seenFailing.ContainsKey((name, query));
+        }
+    }
 
     /// <summary>
     /// Returns the new verdict on a backlog, and writes it into the backlog. The verdict changes only after the
     /// forecast has contradicted it for late_after. With a late_after of 60 seconds, a forecast that is bad for 40
     /// seconds changes nothing.
     /// </summary>
-    private Verdict Judge(QueueBacklog backlog, TimeSpan lateAfter)
+    private Verdict Judge(QueueBacklog backlog, List<Finding> alerts, TimeSpan lateAfter)
     {
-        var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? FirstVerdictOn(backlog.Name);
+        var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? FirstVerdictOn(backlog.Name, alerts);
 
         // The forecast counts the runs that will miss their deadline. While the rate of the queue is unknown, there is
         // no forecast, and the verdict stays.
         var atRisk = backlog.CountAtRisk();
         var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
         var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
-        var followsForecast = isAtRisk == verdict.IsRunningOut || _time.GetElapsedTime(differsSince) >= lateAfter;
+        var mayChange = _time.GetElapsedTime(differsSince) >= lateAfter && (backlog.IsRateTrusted || !isAtRisk);
+        var followsForecast = isAtRisk == verdict.IsRunningOut || mayChange;
         verdict = followsForecast
             ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
             : verdict with { DiffersSince = differsSince };
@@ -151,15 +186,10 @@ internal sealed class QueueBacklogs
         return verdict;
     }
 
-    private Verdict FirstVerdictOn(string queue)
-    {
-        var alerts = _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog).Where(found => found.Name == queue)
-            .ToList();
-        return new(
-            FirstSeen: _time.GetTimestamp(),
-            WasReported: alerts.Count > 0,
-            IsRunningOut: alerts.Exists(static found => found.RunningOut));
-    }
+    private Verdict FirstVerdictOn(string queue, List<Finding> alerts) => new(
+        FirstSeen: _time.GetTimestamp(),
+        WasReported: alerts.Exists(alert => alert.Name == queue),
+        IsRunningOut: alerts.Exists(alert => alert.Name == queue && alert.RunningOut));
 
     /// <param name="FirstSeen">The timestamp at which this node found the backlog.</param>
     /// <param name="WasReported">Whether it had an alert then.</param>
@@ -176,4 +206,7 @@ internal sealed record BacklogQuery(TimeSpan LateAfter)
 
     /// <inheritdoc cref="UndoneQuery.OnlyAlerting"/>
     public bool OnlyAlerting { get; init; }
+
+    /// <summary>Whether to add the backlogs that have only <see cref="QueueBacklog.HasSuspendedRuns"/>.</summary>
+    public bool AlsoSuspended { get; init; }
 }

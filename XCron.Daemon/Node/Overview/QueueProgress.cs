@@ -4,8 +4,9 @@ namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
 /// Measures how fast the backlog of one queue shrinks, for the forecast of <see cref="QueueBacklog"/>. It counts steps:
-/// a step is a first attempt, or a retry that succeeds. The steps of about one second form a sample, and the latest
-/// samples give the rate. Every node counts the steps from the log. Thread-safe.
+/// each attempt that starts is a step, and one that fails and is to be retried takes its step back. The steps of about
+/// one second form a sample, and the latest samples give the rate. Every node counts the steps from the log.
+/// Thread-safe.
 /// </summary>
 /// <param name="limits">The limits under which the rate is measured. New limits need a new instance.</param>
 /// <param name="resumedMs">When the queue's last pause ended, or 0.</param>
@@ -20,66 +21,109 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     /// </summary>
     private const int SamplesPerWave = 4;
 
+    /// <summary>Before so many attempts have ended, nobody knows how long a usual one takes.</summary>
+    private const int EnoughEnds = 3;
+
     private readonly Lock _lock = new();
 
     // The oldest sample comes first. Only the newest sample gets further steps.
-    private readonly List<(long FirstMs, long Steps)> _samples = [];
-    private long _lastStepMs;
+    private readonly List<Sample> _samples = [];
+    private long _lastStartMs;
+
+    // How many attempts have ended since the measurement began.
+    private long _ends;
 
     public QueueLimits Limits => limits;
 
     public long ResumedMs => resumedMs;
 
-    /// <summary>When a retry last succeeded, by the time in the log. 0 if this node has seen none.</summary>
-    public long LastRetrySuccessMs
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
-
     /// <param name="atMs">The time in the log.</param>
-    /// <param name="waitedSinceMs">Since when the run of this step has been ready to start.</param>
+    /// <param name="waitedSinceMs">Since when the run has been ready to start.</param>
     /// <param name="running">How many slots are in use.</param>
-    public void NoteStep(long atMs, long waitedSinceMs, long running)
+    public void NoteStart(long atMs, long waitedSinceMs, long running)
     {
         lock (_lock)
         {
             var isInNewest = _samples is [.., var newest] && atMs - newest.FirstMs < MinSampleMs;
 
-            // If this run became ready only after the previous step, the queue had nothing to do in between. That gap
+            // If this run became ready only after the previous start, the queue had nothing to do in between. That gap
             // says nothing about how fast the queue can be, so the measurement starts again.
-            var wasIdle = waitedSinceMs > _lastStepMs && !isInNewest;
-            var isClockSetBack = atMs < _lastStepMs - (MaxSamples * MinSampleMs);
+            var wasIdle = waitedSinceMs > _lastStartMs && !isInNewest;
+            var isClockSetBack = atMs < _lastStartMs - (MaxSamples * MinSampleMs);
             if (wasIdle || isClockSetBack)
+            {
                 _samples.Clear();
-            _lastStepMs = atMs;
-            var growsNewest = _samples.Count > 0 && (isInNewest || _samples[^1].Steps < running / SamplesPerWave);
+                _ends = 0;
+            }
+
+            // A sample makes no steps while all attempts fail, so it stays open until the service is back.
+            _lastStartMs = atMs;
+            var stepsToClose = Math.Max(1, running / SamplesPerWave);
+            var growsNewest = _samples.Count > 0 && (isInNewest || _samples[^1].Steps < stepsToClose);
             if (growsNewest)
-                _samples[^1] = (_samples[^1].FirstMs, _samples[^1].Steps + 1);
+                _samples[^1] = _samples[^1] with { Starts = _samples[^1].Starts + 1 };
             else
-                _samples.Add((atMs, 1));
+                _samples.Add(new(atMs, Starts: 1, Failures: 0));
             if (_samples.Count > MaxSamples)
                 _samples.RemoveAt(0);
         }
     }
 
-    /// <summary>The recent steps, and how many that is in a second. Null if it is too early to say.</summary>
-    public (long Steps, double PerSecond)? Read(long nowMs)
+    /// <param name="isRetried">Whether the attempt has failed, and its run needs another turn.</param>
+    public void NoteEnd(bool isRetried)
+    {
+        lock (_lock)
+        {
+            _ends++;
+            if (isRetried && _samples.Count > 0)
+                _samples[^1] = _samples[^1] with { Failures = _samples[^1].Failures + 1 };
+        }
+    }
+
+    /// <summary>Null if it is too early to say.</summary>
+    public QueueRate? Read(long nowMs)
     {
         lock (_lock)
         {
             if (_samples is not [var oldest, ..] || nowMs - oldest.FirstMs < MinSampleMs)
                 return null;
 
+            // A deployment that is over says nothing about the rate to come. But if most samples are troubled, that is
+            // how the service is.
+            var newest = _samples[^1];
+            List<(Sample Sample, long LengthMs)> complete =
+                [.. _samples.Zip(_samples.Skip(1), static (sample, next) => (sample, next.FirstMs - sample.FirstMs))];
+            var untroubled = complete.FindAll(static one => !one.Sample.IsTroubled);
+            var isTroubleUsual = 2 * untroubled.Count < complete.Count;
+            var counted = isTroubleUsual ? complete : untroubled;
+            var steps = counted.Sum(static one => one.Sample.Steps);
+            var spanMs = counted.Sum(static one => one.LengthMs);
+
             // The lower of two rates counts. The rate of the complete samples is exact, but only the rate up to now
             // shows that the queue has stalled.
-            var steps = _samples.Sum(static sample => sample.Steps);
-            var newest = _samples[^1];
-            var perMs = (double)steps / (nowMs - oldest.FirstMs);
-            if (newest.FirstMs > oldest.FirstMs)
-                perMs = Math.Min(perMs, (double)(steps - newest.Steps) / (newest.FirstMs - oldest.FirstMs));
-            var perSecond = 1000 * perMs;
-            return (steps, limits.MaxPerSecond > 0 ? Math.Min(perSecond, limits.MaxPerSecond) : perSecond);
+            var perMs = (double)(steps + newest.Steps) / Math.Max(1, spanMs + nowMs - newest.FirstMs);
+            if (spanMs > 0)
+                perMs = Math.Min(perMs, (double)steps / spanMs);
+            var perSecond = Math.Max(0, 1000 * perMs);
+            return new(
+                limits.MaxPerSecond > 0 ? Math.Min(perSecond, limits.MaxPerSecond) : perSecond,
+                HasEnoughEnds: _ends >= EnoughEnds,
+                IsTroubled: newest.IsTroubled || isTroubleUsual);
         }
     }
+
+    private readonly record struct Sample(long FirstMs, long Starts, long Failures)
+    {
+        private const int FailuresOfTrouble = 3;
+
+        public long Steps => Starts - Failures;
+
+        /// <summary>Whether most of its attempts have failed.</summary>
+        public bool IsTroubled => Failures >= FailuresOfTrouble && Failures > Steps;
+    }
 }
+
+/// <param name="PerSecond">By how many runs the backlog shrinks in a second.</param>
+/// <param name="HasEnoughEnds">If false, the rate only assumes that all attempts take as long as the first.</param>
+/// <param name="IsTroubled">Whether the rate is low because most attempts fail.</param>
+internal readonly record struct QueueRate(double PerSecond, bool HasEnoughEnds, bool IsTroubled);

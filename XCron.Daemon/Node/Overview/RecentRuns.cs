@@ -49,6 +49,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private EarlyTasks? _early;
     private UndoneRuns? _undone;
     private QueueBacklogs? _backlogs;
+    private ServiceWatch? _services;
 
     // The latest end of a run that is not in _latest, and the latest end of a failed run that is not in _failed.
     private long _forgottenUntilMs;
@@ -59,11 +60,16 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>Returns the setting late_after.</summary>
+    public Func<TimeSpan> LateAfter { get; init; } = static () => TimeSpan.FromMinutes(1);
+
     /// <summary>Starts background work. Null: on the thread pool.</summary>
     public Func<Func<Task>, Task>? Start { get; init; }
 
     /// <summary>Completes when the histories of a loaded state have been read.</summary>
     public Task Seeded { get; private set; } = Task.CompletedTask;
+
+    public ServiceWatch Services => _services ?? LazyInitializer.EnsureInitialized(ref _services, NewServices);
 
     private QueueBacklogs Backlogs => _backlogs ?? LazyInitializer.EnsureInitialized(ref _backlogs, NewBacklogs);
 
@@ -71,8 +77,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public void QueueChanged() => Backlogs.QueuesChanged();
 
+    public void OpenRunsChanged(TaskRecord before, TaskRecord after)
+    {
+        Backlogs.OpenRunsChanged(before, after);
+        Services.OpenRunsChanged(before, after);
+    }
+
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
+        Services.RunEnded(before, run);
         Backlogs.RunEnded(before, run);
         _uncertain.RunEnded(before, run);
         var ended = TaskRun.Of(before, run).Shorten(MaxCharacters);
@@ -125,7 +138,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
         // The record is null if the task was deleted.
         if (record is null)
+        {
             _uncertain.Remove(id);
+            Services.Forget(id);
+        }
+
         lock (_lock)
         {
             NoteOpen(id, record);
@@ -145,6 +162,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public void StateReplaced()
     {
         Backlogs.QueuesChanged();
+        Services.StateReplaced();
         _uncertain.Clear();
         int generation;
         lock (_lock)
@@ -211,7 +229,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public UndoneFamily[] FindUndone(UndoneQuery query)
     {
         lock (_lock)
-            _undone ??= new(tasks, CandidatesFor, _uncertain, Backlogs, Time);
+            _undone ??= new(tasks, CandidatesFor, _uncertain, Backlogs, Services, Time);
         return _undone.Find(query);
     }
 
@@ -337,7 +355,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private static (TaskId, long)? KeyIfReopenable(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
 
-    private QueueBacklogs NewBacklogs() => new(tasks, Time);
+    private QueueBacklogs NewBacklogs() => new(tasks, Services, Time);
+
+    private ServiceWatch NewServices() => new(LateAfter, Time);
 
     private TaskId[] CandidatesFor(Undone what)
     {

@@ -76,7 +76,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
 
         // For example, a monthly report waits for the last nightly job to end. Nobody needs to act then.
         var isRunningNormally = run is { Cause: RunCauses.Running, Outstanding: false, Failures: 0 };
-        if (isRunningNormally && new RecordAccount(waiter).OutstandingCount == 0)
+        var goesOnByItself = isRunningNormally || (backlog.IsResumedInTime && isVisible);
+        if (goesOnByItself && new RecordAccount(waiter).OutstandingCount == 0)
             run = run with { Next = new() { Action = NextActions.Wait } };
         return run with { Blocks = true, Waiting = backlog.Waiting, NeedsPerson = backlog.NeedsPerson };
     }
@@ -182,6 +183,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Caution = caution,
             PausedBy = ResponseValue.OrNull(pause?.User ?? "") ?? ResponseValue.OrNull(pause?.By ?? ""),
             PauseNote = ResponseValue.OrNull(pause?.Note ?? ""),
+            SharedPauseTime = IsPausedWithOthers(task) ? new Moment(pause!.TimeMs) : null,
+            PausedUntil = Moment.OrNull(pause?.UntilMs ?? 0),
             Cause = cause.Name(),
             Outstanding = time.Debt is { State: DebtState.Outstanding },
             Failures = last is { Status: RunStatus.Failed } ? last.Attempt : 0,
@@ -221,28 +224,45 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     {
         var task = check.Account.Task;
         var (retry, dismiss) = CommandsOf(task, time);
-        if (advised.Action is NextActions.Retry or NextActions.Resume or NextActions.ResumeQueue)
-            yield return advised;
-        else if (advised.Action == NextActions.Verify)
-            yield return new() { Action = NextActions.Retry };
-        else if (cause == DebtCause.Paused)
-            yield return new() { Action = NextActions.Resume, Command = ResumeOf(task) };
-        else if (advised.Action == NextActions.Inspect && OutcomeIfAsked() == RepairOutcome.Opens)
-            yield return new() { Action = NextActions.Retry, Command = retry };
-        else if (advised.Action == NextActions.FixService && OutcomeIfAsked() == RepairOutcome.Hastens)
-            yield return new() { Action = OtherActions.TryNow, Command = retry };
+        if (SendingActionOf(check, time, cause, advised, retry) is { } sending)
+            yield return sending;
 
         // With in_order, a dismissal ends the open run. So none is offered while a node or a worker has the run.
         var isAtWork = task.Ordering.DismissalStopsSending
             && time.Latest?.Open is { CanExpire: true } or { State: RunState.Claimed };
         if (cause != DebtCause.Running && !isAtWork && time.Standing != Standing.Dismissed)
             yield return new() { Action = NextActions.Dismiss, Command = dismiss };
+    }
+
+    private NextStep? SendingActionOf(
+        RepairCheck check, TimeAccount time, DebtCause cause, NextStep advised, string retry)
+    {
+        // An action reaches only its own run, and a resume of this task alone would leave the others paused.
+        var task = check.Account.Task;
+        if (cause == DebtCause.Paused && IsPausedWithOthers(task))
+            return null;
+
+        return advised.Action switch
+        {
+            NextActions.Retry or NextActions.Resume or NextActions.ResumeQueue => advised,
+            NextActions.Verify => new() { Action = NextActions.Retry },
+            _ when cause == DebtCause.Paused => new() { Action = NextActions.Resume, Command = ResumeOf(task) },
+            NextActions.Inspect when OutcomeIfAsked() == RepairOutcome.Opens =>
+                new() { Action = NextActions.Retry, Command = retry },
+            NextActions.FixService when OutcomeIfAsked() == RepairOutcome.Hastens =>
+                new() { Action = OtherActions.TryNow, Command = retry },
+            _ => null,
+        };
 
         RepairOutcome OutcomeIfAsked() => check.Of(time, new(RepairAsker.ByName)).Outcome;
     }
 
-    private static string ResumeOf(TaskRecord task) =>
-        $"xcron resume {CommandLines.TargetOf(task.Definition.Name, task.Id.ToString())}";
+    private bool IsPausedWithOthers(TaskRecord task) => tasks.Pauses.CountTasks(SharedPauses.TimeOf(task)) > 1;
+
+    /// <summary>Returns the command that ends the whole pause of a task.</summary>
+    private string ResumeOf(TaskRecord task) => IsPausedWithOthers(task)
+        ? CommandLines.ForPause("resume", task.Pause!.TimeMs, ZoneOf(task))
+        : $"xcron resume {CommandLines.TargetOf(task.Definition.Name, task.Id.ToString())}";
 
     /// <summary>
     /// Returns the command lines for a time. Each names its run or its time, so it still means the same run if somebody
@@ -299,6 +319,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when outcome is RepairOutcome.LeftToBackfill => (NextActions.Inspect, show),
             _ when needsResumeAfterRestore => (NextActions.Resume, CommandLines.ResumeRestored),
             _ when caution is Cautions.PausedByPerson or Cautions.BodyForgotten => (NextActions.Inspect, show),
+
+            // A pause with an end is planned, as for maintenance. Only a person can say whether to cut it short.
+            _ when needsResume && task.Pause is { UntilMs: not 0 } => (NextActions.Inspect, show),
             _ when needsResume => (NextActions.Resume, ResumeOf(task)),
 
             // There is an outcome only if xcron has given the time up, so a person must repair it.

@@ -18,6 +18,15 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
     /// <summary>The last attempt or the skip, or null.</summary>
     public FinishedRun? Last { get; init; }
 
+    /// <summary>Whether the task has got another URL since that attempt began.</summary>
+    public bool IsLastAtFormerUrl { get; init; }
+
+    /// <summary>For a retrying run: whether its task or its queue is paused.</summary>
+    public bool IsPaused { get; init; }
+
+    /// <summary>Only for <see cref="Undone.Paused"/>.</summary>
+    public RunPause? Pause { get; init; }
+
     /// <summary>When the next retry of a task with retry.for is due. long.MaxValue if there is no such retry.</summary>
     public long RetryDueMs { get; init; } = long.MaxValue;
 
@@ -54,6 +63,9 @@ internal enum UndoneTraits
 
     /// <summary>The run is sent at most once, and the service may have done its work.</summary>
     InDoubt = 64,
+
+    /// <summary>There is no evidence that the service of the retrying run works.</summary>
+    ServiceMayBeDown = 128,
 }
 
 /// <summary>
@@ -70,8 +82,9 @@ internal sealed class UndoneFamily(bool isProblem)
 
     private readonly List<FoundTask> _tasks = [];
 
-    // The best example is a run that a person can retry now. Among such runs, the latest is the best.
-    private (bool HasEnded, bool CanBeSent, long EndMs) _exampleRank = (false, false, -1);
+    // The best example is a run that a person can retry now, and whose error is of its present URL. Among such runs,
+    // the latest is the best.
+    private (bool HasEnded, bool CanBeSent, bool IsAtPresentUrl, long EndMs) _exampleRank = (false, false, false, -1);
 
     // The earliest RetryDueMs of the runs.
     private long _retryDueMs = long.MaxValue;
@@ -94,6 +107,15 @@ internal sealed class UndoneFamily(bool isProblem)
 
     public long Count { get; private set; }
 
+    /// <summary>How many of the retrying runs are paused.</summary>
+    public long Paused { get; private set; }
+
+    /// <summary>Only for <see cref="Undone.Paused"/>.</summary>
+    public PauseTally Pauses { get; } = new();
+
+    /// <summary>Only for <see cref="Undone.Retrying"/>.</summary>
+    public bool HasOpenAlert { get; set; }
+
     public long SinceMs { get; private set; } = long.MaxValue;
 
     public UndoneTraits Traits { get; private set; }
@@ -103,6 +125,24 @@ internal sealed class UndoneFamily(bool isProblem)
     /// <summary>The task that status shows as an example, with its last attempt or skip.</summary>
     public (TaskId Task, FinishedRun? Last, string Endpoint) Example { get; private set; }
 
+    /// <summary>Whether the last attempt of the example went to another URL than its endpoint.</summary>
+    public bool IsExampleAtFormerUrl => !_exampleRank.IsAtPresentUrl;
+
+    /// <summary>A family with the runs of all these parts, which have one name.</summary>
+    public static UndoneFamily Join(IEnumerable<UndoneFamily> parts)
+    {
+        var joined = new UndoneFamily(isProblem: true);
+        foreach (var part in parts)
+        {
+            joined.Name = part.Name;
+            joined.IsPattern = part.IsPattern;
+            joined.HasOpenAlert |= part.HasOpenAlert;
+            joined.Add(part);
+        }
+
+        return joined;
+    }
+
     public bool AreRetriesHeldBack(long nowMs) => _retryDueMs < nowMs - OnTimeMs;
 
     public void Add(in TaskFrame task, in UndoneRun run)
@@ -110,8 +150,11 @@ internal sealed class UndoneFamily(bool isProblem)
         Add(run.Count, run.SinceMs, run.RetryDueMs, run.Traits);
         IsPeriodic = task.Definition.Type == TaskType.Periodic;
         Selected += run.IsSelected ? 1 : 0;
+        Paused += run.IsPaused ? 1 : 0;
+        if (run.Pause is { } pause)
+            Pauses.Add(pause);
         var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
-        var rank = (HasEnded: !task.IsRunning, canBeSent, run.Last?.EndMs ?? 0);
+        var rank = (HasEnded: !task.IsRunning, canBeSent, !run.IsLastAtFormerUrl, run.Last?.EndMs ?? 0);
         if (rank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = rank;
@@ -126,6 +169,8 @@ internal sealed class UndoneFamily(bool isProblem)
     {
         Add(other.Count, other.SinceMs, other._retryDueMs, other.Traits);
         Selected += other.Selected;
+        Paused += other.Paused;
+        Pauses.Add(other.Pauses);
         if (other._exampleRank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = other._exampleRank;
@@ -158,13 +203,13 @@ internal sealed class UndoneFamily(bool isProblem)
 }
 
 /// <summary>Sorts the runs of one search into families. Not thread-safe.</summary>
-internal sealed class UndoneFamilies(bool isByEndpoint)
+internal sealed class UndoneFamilies(UndoneQuery query)
 {
     /// <summary>How many groups a search keeps apart. The tasks of further groups are summed up as the rest.</summary>
     private const int MaxGroups = 1000;
 
     private readonly FamilyGroups<ProblemAndNotice> _families =
-        new(isByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxGroups);
+        new(query.IsByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxGroups);
 
     private readonly List<(FamilyName Name, ProblemAndNotice Group)> _periodic = [];
     private readonly ProblemAndNotice _others = new();
@@ -192,7 +237,9 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
             family.IsPattern = name.IsPattern;
         }
 
-        var maxListedFamilies = isByEndpoint ? MaxGroups : Findings.MaxOfKind;
+        // An alert must find the runs that keep it open, however many other families there are.
+        var listsAll = query.IsByEndpoint || (query.AlsoSuspended && !isProblem);
+        var maxListedFamilies = listsAll ? MaxGroups : Findings.MaxOfKind;
         var others = _others.Of(isProblem);
         var oldestFirst = all.Select(one => one.Group.Of(isProblem)).Where(static one => one.Count > 0)
             .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();

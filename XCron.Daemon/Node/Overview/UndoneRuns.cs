@@ -3,7 +3,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -26,19 +25,21 @@ internal sealed class UndoneRuns
     private readonly Func<Undone, TaskId[]> _candidates;
     private readonly UncertainSettledRuns _uncertain;
     private readonly QueueBacklogs _backlogs;
+    private readonly ServiceWatch _services;
     private readonly TimeProvider _time;
     private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
 
     /// <param name="candidates">Returns the tasks that may have a failed run, or an expired run.</param>
-    /// <param name="backlogs">Knows in which queues retries succeed.</param>
+    /// <param name="backlogs">Knows when each queue was resumed.</param>
     public UndoneRuns(
         ITaskReader tasks, Func<Undone, TaskId[]> candidates, UncertainSettledRuns uncertain,
-        QueueBacklogs backlogs, TimeProvider time)
+        QueueBacklogs backlogs, ServiceWatch services, TimeProvider time)
     {
         _tasks = tasks;
         _candidates = candidates;
         _uncertain = uncertain;
         _backlogs = backlogs;
+        _services = services;
         _time = time;
         _results = new(Search, time);
     }
@@ -62,52 +63,8 @@ internal sealed class UndoneRuns
         return mayHaveAny ? _results.Find(query) : [];
     }
 
-    /// <summary>
-    /// Whether a waiting run has used half of its retry.for or half of its deadline. For example, a run that is due on
-    /// Monday at noon with a deadline of two days is half over on Tuesday at noon.
-    /// </summary>
-    public static bool IsHalfOver(in TaskFrame task, OpenRun? run, long sinceMs, long nowMs)
-    {
-        var forMs = task.Definition.RetryForMs;
-        var deadlineMs = task.Definition.DeadlineMs;
-        var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
-        var dueMs = run?.ScheduledMs ?? task.NextRunMs;
-        var isRetryTimeHalfOver = forMs != 0 && nowMs - retriesSinceMs >= forMs / 2;
-        var isDeadlineHalfOver = deadlineMs != 0 && nowMs - dueMs >= deadlineMs / 2;
-        return isRetryTimeHalfOver || isDeadlineHalfOver;
-    }
-
     private static bool IsPausedAndHiddenFrom(TaskQueue? queue, NamePrefix? team) =>
         queue is { Limits.IsPaused: true } && team?.Covers(queue.Name) == false;
-
-    private static bool WaitsForEndpoint(EncodedDefinition definition, HashSet<uint> endpoints) =>
-        endpoints.Count > 0 && definition.RetryForMs != 0
-        && (endpoints.Contains(EndpointUrl.HashOf(definition.Utf8Url))
-            || endpoints.Contains(EndpointUrl.HashOfOrigin(definition.Utf8Url)));
-
-    /// <summary>A run that began before the cluster had 0.7 has not stored when it failed.</summary>
-    private static long FailingSinceMs(OpenRun run) => run.FailingSinceMs != 0 ? run.FailingSinceMs : run.ScheduledMs;
-
-    /// <summary>
-    /// Returns since when a one-time task has waited to be sent, or long.MaxValue if it does not wait. The run is null
-    /// if the task has no open run.
-    /// </summary>
-    private static (OpenRun? Run, long SinceMs) FindWaiting(in TaskFrame task)
-    {
-        if (!task.IsRunning)
-            return (null, task.NextDueMs == 0 ? long.MaxValue : Math.Max(task.NextRunMs, task.CreateTimeMs));
-
-        var runs = task.ToRecord(queue: null).Runs;
-        var run = runs.FindFailing() ?? runs[0];
-        var sinceMs = run switch
-        {
-            _ when run.Marks.HasFlag(RunMarks.Dismissed) => long.MaxValue,
-            { IsFailing: true } => FailingSinceMs(run),
-            { IsWithWorker: true } => long.MaxValue,
-            _ => run.ScheduledMs + run.DelayMs,
-        };
-        return (run, sinceMs);
-    }
 
     /// <summary>
     /// Judges only roughly, because very many tasks can have failed. Only the example of a family gets the full
@@ -148,8 +105,9 @@ internal sealed class UndoneRuns
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var (ids, judge) = PlanSearch(query, nowMs, lateByMs);
-        var families = new UndoneFamilies(query.IsByEndpoint);
-        using var scan = ids is null ? new TaskScan(_tasks) { DueByMs = lateByMs } : new TaskScan(_tasks, ids);
+        var families = new UndoneFamilies(query);
+        var dueByMs = query.What == Undone.Paused ? nowMs : lateByMs;
+        using var scan = ids is null ? new TaskScan(_tasks) { DueByMs = dueByMs } : new TaskScan(_tasks, ids);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
@@ -158,6 +116,8 @@ internal sealed class UndoneRuns
         }
 
         var all = families.Take();
+        if (query.What == Undone.Retrying && all.Length > 0)
+            NoteOpenAlerts(all);
 
         // Status offers one action for a family of several one-time tasks, if its filter would reach no other task.
         var forBulkActions = Array.FindAll(
@@ -171,20 +131,32 @@ internal sealed class UndoneRuns
         return all;
     }
 
+    /// <summary>The name of a family changes when it is merged with others, and when it falls apart again.</summary>
+    private void NoteOpenAlerts(UndoneFamily[] families)
+    {
+        var alerts = _tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).ToList();
+        foreach (var family in families)
+        {
+            family.HasOpenAlert = alerts.Exists(alert => alert.Name == family.Name
+                || Covers(alert.Match, family.Name) || (family.IsPattern && Covers(family.Name, alert.Name)));
+        }
+
+        static bool Covers(string? pattern, string? name) =>
+            pattern is not null && name is not null && NamePattern.Matches(pattern, name);
+    }
+
     /// <summary>
-    /// Returns which tasks to read, and how to judge each. Without ids, the search reads the tasks that were due by
-    /// lateByMs.
+    /// Returns which tasks to read, and how to judge each. Without ids, the search reads the tasks that are due or
+    /// have an open run.
     /// </summary>
     private (TaskId[]? Ids, TaskJudge Judge) PlanSearch(UndoneQuery query, long nowMs, long lateByMs)
     {
         switch (query.What)
         {
             case Undone.Retrying:
-                var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
-                var working = _backlogs.FindWorkingRetries(nowMs, query.LateAfter);
-                return (null, (in task) => JudgeRetrying(task, lateByMs, heldBy07, working));
+                return (null, new RetryingRuns(_tasks, _services, _backlogs, query, nowMs).Judge);
             case Undone.Paused:
-                return (null, (in task) => JudgePaused(task, nowMs, query.Team));
+                return (null, (in task) => JudgePaused(task, nowMs, query));
             case Undone.OnLateNode:
                 return (null, new LateNodes(_tasks, query.Slots, nowMs, lateByMs).Judge);
             case Undone.Failed:
@@ -204,52 +176,32 @@ internal sealed class UndoneRuns
     }
 
     /// <summary>
-    /// Finds a run whose attempts fail. During an upgrade, a member with 0.7 can hold back even the first attempts to
-    /// an endpoint, and does not report them as late. So a late run to such an endpoint counts too.
-    /// </summary>
-    private UndoneRun? JudgeRetrying(in TaskFrame task, long lateByMs, HashSet<uint> heldBy07, WorkingRetries working)
-    {
-        if (task.Phase != TaskPhase.Scheduled || _tasks.Queues.Of(task.Definition) is { Limits.IsPaused: true })
-            return null;
-
-        var (run, sinceMs) = FindWaiting(task);
-        var isLate = sinceMs <= lateByMs;
-        var isWaiting = sinceMs != long.MaxValue;
-        if (run is not { IsFailing: true } || !isWaiting)
-            return isLate && WaitsForEndpoint(task.Definition, heldBy07) ? new(sinceMs, IsProblem: true) : null;
-
-        var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
-        var retryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue;
-
-        // The wait counts from the start of the first attempt, which alone can last longer than late_after, as when a
-        // worker dies. If that attempt has only just failed, its retry gets a chance before the run is a problem.
-        var hasJustFailed = run.LastAttempt is { } first && first.StartMs == sinceMs && first.EndMs > lateByMs;
-        var isProblem = isLate && !hasJustFailed && !working.OnlyWaitsForItsTurn(task, run);
-        return new(sinceMs, isProblem) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
-    }
-
-    /// <summary>
     /// Finds a due run whose task is paused. A run in a paused queue counts only for a team that cannot see the queue,
     /// because everybody else gets the problem queue_paused.
     /// </summary>
-    private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
+    private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, UndoneQuery query)
     {
-        var isInForeignQueue = team is not null && IsPausedAndHiddenFrom(_tasks.Queues.Of(task.Definition), team);
+        var isInForeignQueue = IsPausedAndHiddenFrom(_tasks.Queues.Of(task.Definition), query.Team);
         if (task.Phase != TaskPhase.Paused && !isInForeignQueue)
             return null;
-
-        var (run, sinceMs) = FindWaiting(task);
-        var isBeingSent = run is { IsUnderWay: true, IsFailing: false, IsHeld: false };
-        if (sinceMs > nowMs || isBeingSent)
+        if (UnsentRun.Find(task) is not { } unsent || unsent.SinceMs > nowMs)
+            return null;
+        if (unsent.Run is { IsUnderWay: true, IsFailing: false, IsHeld: false })
             return null;
 
-        var pause = task.ToRecord(queue: null).Pause;
-        var isByRestore = pause?.By == TaskWords.PausedByRestore;
-        var note = ResponseValue.OrNull(pause?.Note ?? "");
-        return new(sinceMs, IsProblem: isInForeignQueue || IsHalfOver(task, run, sinceMs, nowMs))
+        // A pause with an end is harmless if it leaves the run some time to be sent.
+        var record = task.ToRecord(queue: null);
+        var untilMs = record.Pause?.UntilMs ?? 0;
+        var sentByMs = Math.Max(untilMs, nowMs) + (long)query.LateAfter.TotalMilliseconds;
+        var endsInTime = untilMs != 0 && !unsent.RetryTime.IsOverAt(sentByMs) && !unsent.Deadline.IsOverAt(sentByMs);
+        var isHalfOver = unsent.RetryTime.IsHalfOverAt(nowMs) || unsent.Deadline.IsHalfOverAt(nowMs);
+        var isByRestore = record.Pause?.By == TaskWords.PausedByRestore;
+        var pauseMs = SharedPauses.TimeOf(record);
+        return new(unsent.SinceMs, IsProblem: isInForeignQueue || (isHalfOver && !endsInTime))
         {
-            Last = run?.LastAttempt,
-            Note = note,
+            Last = unsent.Run?.LastAttempt,
+            Note = ResponseValue.OrNull(record.Pause?.Note ?? ""),
+            Pause = new(pauseMs, untilMs, _tasks.Pauses.CountTasks(pauseMs)),
             Traits = (isByRestore ? UndoneTraits.PausedByRestore : UndoneTraits.None)
                 | (isInForeignQueue ? UndoneTraits.InForeignQueue : UndoneTraits.None),
         };
@@ -283,7 +235,7 @@ internal sealed class UndoneRuns
 /// <summary>The kinds of trouble that <see cref="UndoneRuns"/> searches for.</summary>
 internal enum Undone
 {
-    /// <summary>Runs of one-time tasks whose attempts fail. They are a problem once they are late.</summary>
+    /// <summary>Runs of one-time tasks whose attempts fail. See <see cref="RetryingRuns"/>.</summary>
     Retrying,
 
     /// <summary>Runs of one-time tasks that are overdue or retrying while their task is paused.</summary>
@@ -318,6 +270,12 @@ internal sealed record UndoneQuery(Undone What)
 
     /// <summary>Whether to leave out the tasks with "alert": false.</summary>
     public bool OnlyAlerting { get; init; }
+
+    /// <summary>
+    /// Only for <see cref="Undone.Retrying"/>: whether to add, as notices, the runs that have failed and are paused or
+    /// with a worker now. They are not retrying, but they are not done either.
+    /// </summary>
+    public bool AlsoSuspended { get; init; }
 
     /// <summary>Whether to group the tasks by their endpoint instead of their family.</summary>
     public bool IsByEndpoint { get; init; }

@@ -1,3 +1,4 @@
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -9,10 +10,13 @@ namespace XCron.Daemon.Node.Overview;
 /// find the runs that wait for a queue or for a late node.
 /// </summary>
 /// <param name="SinceMs">Since when the run could have started.</param>
-/// <param name="DeadlineMs">When the run is skipped unless it has begun. long.MaxValue means never.</param>
+/// <param name="DeadlineMs">When it is too late to send the run. long.MaxValue means never.</param>
 /// <param name="IsRetry">Whether an attempt of the run has failed.</param>
 internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.MaxValue, bool IsRetry = false)
 {
+    /// <summary>Whether it is a retry with retry.for, which gets only a share of the turns in a queue.</summary>
+    public bool UsesBudget { get; init; }
+
     /// <summary>Returns the waiting run of a task, or null. It ignores the limits of the task's queue.</summary>
     public static WaitingRun? Find(in TaskFrame task, ITaskReader tasks, long nowMs)
     {
@@ -42,7 +46,11 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
 
             // A run without a time for its next attempt, such as one that was given back, waits since its claim.
             var sinceMs = run.RetryAtMs != 0 ? run.RetryAtMs : run.ClaimedMs;
-            return new(Math.Max(sinceMs, freeSinceMs), IsRetry: run.IsFailing);
+
+            // Only with retry.for does the deadline apply to a run that has begun.
+            var usesBudget = task.RetriesForTime && run.RetrySinceMs != 0;
+            var deadlineMs = usesBudget ? RetryWindow.DeadlineOf(task, run) : long.MaxValue;
+            return new(Math.Max(sinceMs, freeSinceMs), deadlineMs, run.IsFailing) { UsesBudget = usesBudget };
         }
 
         // No open run waits. A due time can wait only if the task has no open run at all.

@@ -23,10 +23,17 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     public DebtCause? Cause =>
         Root.Task is { } task ? DebtCauses.Of(task, Time!.Debt ?? new(Time.ScheduledMs, 0)) : null;
 
-    /// <summary>False while xcron is still trying.</summary>
+    /// <summary>
+    /// Whether the root only waits for the end of a pause, which comes before the done_within of the root and of the
+    /// task that waits for it.
+    /// </summary>
+    public bool IsResumedInTime { get; private init; }
+
+    /// <summary>False while xcron is still trying, or will go on in time.</summary>
     public bool NeedsPerson => Cause switch
     {
-        null or DebtCause.Paused or DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled => true,
+        DebtCause.Paused => !IsResumedInTime,
+        null or DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled => true,
         DebtCause.Running => false,
 
         // A person must also act if no run of the time is open or to come, or if the queue is paused.
@@ -65,6 +72,12 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
 
         var time = root.Task is null ? null : new TaskAccount(root.Task, state.Failures).At(root.ScheduledMs);
         var backlog = new Backlog(root, time, Math.Max(0, waiting));
+        var untilMs = backlog.Cause == DebtCause.Paused ? root.Task!.Pause?.UntilMs ?? 0 : 0;
+        if (untilMs != 0)
+        {
+            var deadlineMs = Math.Min(DeadlineOf(root), DeadlineOf(first));
+            return backlog with { IsResumedInTime = Math.Max(untilMs, nowMs) < deadlineMs };
+        }
 
         // A root with a result has already had an attempt, or was skipped. If time is null, the root has no
         // task, and NeedsPerson is true.
@@ -93,6 +106,15 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         if (maxRuns != 0)
             count = Math.Min(count, maxRuns - task.CountedRuns);
         return Math.Max(0, count);
+    }
+
+    /// <summary>When a time becomes outstanding. One that has not come yet is not in the ledger.</summary>
+    private static long DeadlineOf(Hold time)
+    {
+        if (time.Task?.Ledger is not { } ledger)
+            return long.MaxValue;
+        var debt = ledger.Debts.FirstOrDefault(debt => debt.ScheduledMs == time.ScheduledMs);
+        return debt.DeadlineMs != 0 ? debt.DeadlineMs : time.ScheduledMs + ledger.Terms.WithinMs;
     }
 
     /// <summary>

@@ -84,6 +84,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public TimeIndex PauseEnds => _tables.PauseEnds;
 
+    public SharedPauses Pauses => _tables.Pauses;
+
     public FailureLog Failures => _tables.Failures;
 
     public StartTable Start => _tables.Start;

@@ -54,6 +54,8 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The paused tasks that xcron resumes by itself, sorted by when their pause ends.</summary>
     TimeIndex PauseEnds { get; }
 
+    SharedPauses Pauses { get; }
+
     /// <summary>The latest failed runs of all tasks.</summary>
     FailureLog Failures { get; }
 

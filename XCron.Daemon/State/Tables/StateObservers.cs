@@ -84,6 +84,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>A task has changed, and has open runs afterwards. Called before TaskChanged.</summary>
+    void OpenRunsChanged(TaskRecord before, TaskRecord after)
+    {
+    }
+
     /// <summary>A session began, ended or drains, or shards have new owners.</summary>
     void OwnersChanged()
     {
@@ -226,6 +231,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.AttemptFailed(task, attempt);
+    }
+
+    public void OpenRunsChanged(TaskRecord before, TaskRecord after)
+    {
+        foreach (var observer in _observers)
+            observer.OpenRunsChanged(before, after);
     }
 
     public void RunEnded(TaskRecord before, FinishedRun run)

@@ -62,6 +62,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public TimeIndex PauseEnds { get; } = TimeIndex.ByPauseEnd();
 
+    public SharedPauses Pauses { get; } = new();
+
     public QueueTable Queues => Tasks.Queues;
 
     public CalendarTable Calendars { get; } = new();
@@ -272,6 +274,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (after is { GivesWay: true })
             KeptInQueues.Add(after);
         PauseEnds.TaskChanged(before, after);
+        Pauses.TaskChanged(before, after);
         Backfilling.TaskChanged(before, after);
         _openSteps.TaskChanged(before, after);
     }
@@ -301,6 +304,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ReportFailureChange(before, change);
         ReportDebts(before, after);
         ReportFailedAttempts(before, after);
+        if (!after.Runs.IsEmpty)
+            observers.OpenRunsChanged(before, after);
         Index(before, after);
         var isStepOfBackfill = after.Backfill is { FirstTask.Value: not 0 };
         if (isStepOfBackfill)

@@ -105,7 +105,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
             P50 = Percentile(50),
             P99 = Percentile(99),
             LastTime = Moment.OrNull(latestFirst.FirstOrDefault()?.EndMs ?? 0),
-            Error = (lastFailure ?? waiting?.Example.Last)?.Error,
+            Error = (lastFailure ?? (waiting is { IsExampleAtFormerUrl: false } ? waiting.Example.Last : null))?.Error,
             Waiting = waiting?.Count ?? 0,
             WaitingSince = Moment.OrNull(waiting?.SinceMs ?? 0),
         };

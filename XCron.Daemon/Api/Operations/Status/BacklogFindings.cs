@@ -10,26 +10,39 @@ namespace XCron.Daemon.Api.Operations.Status;
 /// </summary>
 internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns, ApiSettings settings)
 {
-    /// <summary>A queue that reaches this share of its max_per_second is limited by it.</summary>
-    private const double ShareOfRate = 0.8;
-
-    /// <summary>
-    /// A backlog is a problem if runs will miss their deadline, or if the limit for a host has held it back for
-    /// late_after. Paused queues are left out, because the problem queue_paused counts their runs.
-    /// </summary>
-    /// <param name="onlyAlerting">Whether to leave out the tasks with "alert": false.</param>
-    public IEnumerable<(bool IsProblem, Finding Found)> Find(bool onlyAlerting = false) =>
-        from backlog in recentRuns.FindBacklogs(new(settings.LateAfter) { OnlyAlerting = onlyAlerting })
+    /// <summary>Paused queues are left out, because the problem queue_paused counts their runs.</summary>
+    public IEnumerable<(bool IsProblem, Finding Found)> Find() =>
+        from backlog in recentRuns.FindBacklogs(new(settings.LateAfter))
         where !backlog.Limits.IsPaused && (backlog.IsLate || backlog.IsRunningOut)
-        let found = FindingOf(backlog)
-        let isStuckAtHost = found.Detail == Findings.OfHost && backlog.HasLasted
-        select (IsProblem: backlog.IsRunningOut || isStuckAtHost, found);
+        select (IsProblem(backlog), FindingOf(backlog));
 
     /// <summary>A problem with a cause needs no alert, because its cause has an alert.</summary>
-    public IEnumerable<Finding> FindForAlerts() =>
-        from item in Find(onlyAlerting: true)
-        where item.IsProblem
-        select item.Found with { CausedBy = item.Found.CausedBy ?? FindOtherAlert(item.Found) };
+    public IEnumerable<Finding> FindForAlerts()
+    {
+        var query = new BacklogQuery(settings.LateAfter) { OnlyAlerting = true, AlsoSuspended = true };
+        foreach (var backlog in recentRuns.FindBacklogs(query))
+        {
+            if (IsProblem(backlog) && !backlog.Limits.IsPaused)
+            {
+                // The verdict changes more slowly than the forecast. An alert needs both.
+                var found = FindingOf(backlog);
+                yield return found with
+                {
+                    CausedBy = found.CausedBy ?? FindOtherAlert(found),
+                    OnlyKeepsAlertOpen = found is { RunningOut: true, AtRisk: 0 },
+                    ActiveCount = found.Count,
+                };
+            }
+            else if (backlog.Limits.IsPaused || backlog.HasSuspendedRuns)
+            {
+                // A pause is no all-clear.
+                yield return new()
+                {
+                    Kind = FindingKinds.QueueBacklog, Name = backlog.Name, OnlyKeepsAlertOpen = true, ActiveCount = 0,
+                };
+            }
+        }
+    }
 
     /// <summary>For how many seconds the oldest due run of each queue has waited.</summary>
     public IEnumerable<(string Queue, long Seconds)> ReadOldestWaits()
@@ -39,6 +52,16 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         var nowMs = state.NowMs;
         return from queue in state.Tasks.Queues.All
                select (queue.Name, (nowMs - oldest.GetValueOrDefault(queue.Name, nowMs)) / 1000);
+    }
+
+    /// <summary>
+    /// A backlog is a problem if runs will miss their deadline, or if the limit for a host has held it back for
+    /// late_after.
+    /// </summary>
+    private bool IsProblem(QueueBacklog backlog)
+    {
+        var isStuck = backlog is { IsFirstAttemptLate: true, HasLasted: true };
+        return backlog.IsRunningOut || (isStuck && LimitOf(backlog) == Findings.OfHost);
     }
 
     /// <summary>Returns the kind of an open alert that already explains the backlog, or null.</summary>
@@ -67,7 +90,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         RunningOut = backlog.IsRunningOut,
         AtRisk = backlog.CountAtRisk()?.Wanted ?? 0,
         Tasks = backlog.Tasks,
-        CausedBy = backlog is { IsRunningOut: true, IsServiceFailing: true } ? FindingKinds.RunsRetrying : null,
+        CausedBy = backlog is { IsRunningOut: true, WasServiceFailing: true } ? FindingKinds.RunsRetrying : null,
     };
 
     /// <summary>
@@ -80,8 +103,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         var perSecond = backlog.Limits.MaxPerSecond;
 
         // The rate is the limit, unless the queue also has max_concurrent and stays well below its rate.
-        var isHeldByOtherLimit = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
-        if (perSecond > 0 && !isHeldByOtherLimit)
+        if (perSecond > 0 && (slots == 0 || backlog.ReachesItsRate))
             return Findings.OfRate;
 
         // Reach says how many of the slots can have a request at one host. If these are fewer, the host is the limit.

@@ -13,10 +13,12 @@ namespace XCron.Daemon.Api.Operations.Status;
 /// </summary>
 internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, ApiSettings settings)
 {
-    /// <summary>Whether to leave out the tasks with "alert": false.</summary>
+    /// <summary>Whether the findings are for alerts. These leave out the tasks with "alert": false.</summary>
     public bool OnlyAlerting { get; init; }
 
     private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
+
+    private RetryingFindings Retrying => new(state, recentRuns, QueryOf(Undone.Retrying));
 
     /// <summary>Returns all findings except those about failed tasks, which <see cref="FindFailed"/> returns.</summary>
     public IEnumerable<(bool IsProblem, Finding Found)> FindUndone() => FindRetrying()
@@ -27,7 +29,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         .Concat(Find(Undone.FailedAgain).Select(family => (family.IsProblem, Found: OfFailedRetry(family))));
 
     public long CountLateRetries() =>
-        Find(Undone.Retrying).Where(static family => family.IsProblem).Sum(static family => family.Count);
+        Retrying.FindForStatus().Where(static item => item.IsProblem).Sum(static item => item.Found.Count);
 
     public IEnumerable<Finding> FindFailed() => Find(Undone.Failed).Select(OfFailed);
 
@@ -35,7 +37,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     /// An <see cref="UndoneFamily"/> is one of four things: a family, several families that a pattern joins (Match), a
     /// single periodic task, or the rest, which has no name.
     /// </summary>
-    private static Finding Of(string kind, UndoneFamily family) => new()
+    public static Finding Of(string kind, UndoneFamily family) => new()
     {
         Kind = kind,
         Name = ResponseValue.OrNull(family.Name ?? ""),
@@ -53,26 +55,13 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     private static Finding AsTask(Finding found, TaskTime? run) =>
         found with { Name = found.Tasks!.First().Name, Family = null, Match = null, Run = run, Actions = run?.Actions };
 
-    private UndoneFamily[] Find(Undone what) => recentRuns.FindUndone(new(what)
-    {
-        LateAfter = what is Undone.Retrying or Undone.OnLateNode ? settings.LateAfter : TimeSpan.Zero,
-        Slots = settings.Slots,
-        OnlyAlerting = OnlyAlerting,
-    });
+    private UndoneFamily[] Find(Undone what) => recentRuns.FindUndone(QueryOf(what));
 
-    /// <summary>
-    /// Before they are late, retries are worth a notice only if xcron holds them back to spare the service. A family
-    /// can be found both as a problem and as a notice. Problems come first, so DistinctBy keeps the problem.
-    /// </summary>
+    private UndoneQuery QueryOf(Undone what) =>
+        new(what) { LateAfter = settings.LateAfter, Slots = settings.Slots, OnlyAlerting = OnlyAlerting };
+
     private IEnumerable<(bool IsProblem, Finding Found)> FindRetrying() =>
-        from family in Find(Undone.Retrying).DistinctBy(static family => family.Name)
-        let areHeldBack = family.AreRetriesHeldBack(state.NowMs)
-        where family.IsProblem || areHeldBack
-        let found = Of(FindingKinds.RunsRetrying, family)
-        select (family.IsProblem, found with
-        {
-            Detail = found.Error, Endpoint = family.Example.Endpoint, Sparing = areHeldBack,
-        });
+        OnlyAlerting ? Retrying.FindForAlerts().Select(static found => (true, found)) : Retrying.FindForStatus();
 
     /// <summary>The cause is a late node. A team does not see the problems of nodes, so it gets no cause.</summary>
     private Finding OfWaiting(UndoneFamily family) => Of(FindingKinds.RunsWaiting, family) with
@@ -92,10 +81,16 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found with { Detail = Findings.OfQueue, RunningOut = false };
 
         var isByRestore = family.Traits.HasFlag(UndoneTraits.PausedByRestore);
-        var resume = ActionOf(OtherActions.ResumeAll, "resume", Undone.Paused, family) ?? ResumeByName(family);
+        var pauses = family.Pauses;
+        var resume = pauses.HoldFurtherTasks
+            ? null
+            : ActionOf(OtherActions.ResumeAll, "resume", Undone.Paused, family) ?? ResumeByName(family);
         return found with
         {
             Detail = isByRestore ? TaskWords.PausedByRestore : null,
+            Until = Moment.OrNull(pauses.UntilMs),
+            PausedWithOthers = pauses.HoldFurtherTasks,
+            PauseTime = Moment.OrNull(pauses.OnlyPauseMs),
             Actions = resume is null ? null : [resume],
         };
     }

@@ -2,6 +2,7 @@ using System.Text;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Contract.Times;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
@@ -27,6 +28,7 @@ internal sealed record TaskFilter
     private const string CalendarIs = "calendar";
     private const string SetIs = "set";
     private const string PausedByIs = "paused_by";
+    private const string PauseTimeIs = "pause_time";
 
     // The protobuf tags of the fields that the filter reads. The last three are about the tags that users give a task.
     private const uint TypeTag = (TaskDefinition.TypeFieldNumber << 3) | WireTag.Varint;
@@ -73,6 +75,10 @@ internal sealed record TaskFilter
         {
             Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
         },
+        new(PauseTimeIs, FieldType.Text, "the pause_time of a task")
+        {
+            Doc = "Only tasks that were paused at exactly this time. All tasks that one call pauses have the same.",
+        },
         KindFilter.FamilyField,
         KindFilter.MatchField,
     ];
@@ -111,6 +117,8 @@ internal sealed record TaskFilter
 
     public string? PausedBy { get; init; }
 
+    public long? PauseTimeMs { get; init; }
+
     public byte[]? InFamily { get; init; }
 
     /// <summary>A <see cref="NamePattern"/>.</summary>
@@ -118,6 +126,8 @@ internal sealed record TaskFilter
 
     /// <summary>The clock, which is required to filter by state: a task that is due can count as waiting.</summary>
     public TimeProvider? Time { get; init; }
+
+    private bool NeedsPause => PausedBy is not null || PauseTimeMs is not null;
 
     private bool NeedsDefinition => Type is not null || Queue is not null || NamePrefix is not null ||
         UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null ||
@@ -139,6 +149,15 @@ internal sealed record TaskFilter
         {
             if (values[field] is { } given && !Names.IsName(Encoding.UTF8.GetBytes(given)))
                 return values.Refuse(field, given);
+        }
+
+        long? pauseTimeMs = null;
+        if (values[PauseTimeIs] is { } pauseTime)
+        {
+            var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+            if (TimeParser.Read(PauseTimeIs, Encoding.UTF8.GetBytes(pauseTime), nowMs, null, out var ms) is { } wrong)
+                return wrong;
+            pauseTimeMs = ms;
         }
 
         var tags = new List<TextPair>();
@@ -170,6 +189,7 @@ internal sealed record TaskFilter
             Calendar = values[CalendarIs],
             Set = values[SetIs] is { } set ? Encoding.UTF8.GetBytes(set) : null,
             PausedBy = values[PausedByIs],
+            PauseTimeMs = pauseTimeMs,
             Time = time,
             Tags = tags,
         };
@@ -179,14 +199,14 @@ internal sealed record TaskFilter
     public bool Matches(TaskRecord task) =>
         (State is null || HasState(task)) &&
         (!HasFailed || task.HasFailed) &&
-        (PausedBy is null || task.Pause?.By == PausedBy) &&
+        (!NeedsPause || Matches(task.Pause)) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     public bool Matches(in TaskFrame task) => (State is null || HasState(task)) && MatchesInAnyState(task);
 
     public bool MatchesInAnyState(in TaskFrame task) =>
         (!HasFailed || (task.MayHaveFailed && task.ToRecord(queue: null).HasFailed)) &&
-        (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
+        (!NeedsPause || (task.Phase == TaskPhase.Paused && Matches(task.ToRecord(queue: null).Pause))) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     private bool HasState(TaskRecord task) => State == TaskWords.Retrying
@@ -195,6 +215,10 @@ internal sealed record TaskFilter
 
     private bool HasState(in TaskFrame task) =>
         task.IsRunning ? HasState(task.ToRecord(queue: null)) : TaskStates.Of(task, Time!) == State;
+
+    private bool Matches(PauseMessage? pause) => pause is not null
+        && (PausedBy is null || pause.By == PausedBy)
+        && (PauseTimeMs is null || pause.TimeMs == PauseTimeMs);
 
     private bool Matches(EncodedDefinition definition)
     {

@@ -45,6 +45,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public TimeIndex PauseEnds => all.PauseEnds;
 
+    /// <summary>Status says only whether the pause of a visible task holds further tasks, not how many.</summary>
+    public SharedPauses Pauses => all.Pauses;
+
     /// <summary>Code that shows a hold must check that the key sees the task of the hold.</summary>
     public Order Order => all.Order;
 

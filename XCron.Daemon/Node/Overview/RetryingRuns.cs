@@ -1,0 +1,103 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// Decides which retrying runs of one-time tasks are a problem. A run that has been retrying for late_after is one,
+/// unless there is evidence that its service works. A deployment during a sale leaves thousands of such runs, which
+/// only wait for their turn. <see cref="UndoneRuns"/> creates an instance for each search.
+/// </summary>
+internal sealed class RetryingRuns(
+    ITaskReader tasks, ServiceWatch services, QueueBacklogs backlogs, UndoneQuery query, long nowMs)
+{
+    // A bad item has failed so often, and so often while its service was up. A healthy run can fail many times in two
+    // deployments, and then meet a single 502.
+    private const int FailuresOfBadItem = 3;
+    private const int FailuresAloneOfBadItem = 2;
+
+    private readonly long _lateAfterMs = (long)query.LateAfter.TotalMilliseconds;
+    private readonly long _watchedSinceMs = services.WatchedSinceMs;
+    private readonly HashSet<uint> _heldBy07 = tasks.TargetWaits.EndpointsHeldBy07(nowMs);
+
+    /// <summary>Returns the run of a task if its attempts fail, or null.</summary>
+    public UndoneRun? Judge(in TaskFrame task)
+    {
+        var queue = tasks.Queues.Of(task.Definition);
+        var isPaused = task.Phase != TaskPhase.Scheduled || queue is { Limits.IsPaused: true };
+        if (isPaused && !query.AlsoSuspended)
+            return null;
+
+        if (UnsentRun.Find(task) is not { } unsent)
+            return query.AlsoSuspended ? FindWithWorker(task) : null;
+        if (unsent.Run is not { IsFailing: true } run)
+            return !isPaused && IsHeldBy07(task.Definition, unsent) ? new(unsent.SinceMs, IsProblem: true) : null;
+        if (isPaused)
+            return new(unsent.SinceMs, IsProblem: false) { IsPaused = true };
+
+        var service = services.HealthOf(task.Definition.Utf8Url, nowMs, query.LateAfter);
+        var notes = services.NotesOf(task.Id);
+        var resumedMs = Math.Max(notes.FreshStartMs, queue is null ? 0 : backlogs.ResumedMsOf(queue));
+
+        // After a resume or a start of this node, there is no evidence yet that the service works. If that time
+        // is far in the future, the clock was set back since.
+        var hasWatchedEnough = Math.Abs(nowMs - Math.Max(_watchedSinceMs, resumedMs)) >= _lateAfterMs;
+        var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
+        return new(unsent.SinceMs, hasWatchedEnough && IsProblem(task, unsent, service, notes))
+        {
+            Last = run.LastAttempt,
+            IsLastAtFormerUrl = run.IsUrlChanged || run.LastAttempt?.Attempt <= notes.AttemptsAtFormerUrl,
+            RetryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue,
+            Traits = service.Works ? UndoneTraits.None : UndoneTraits.ServiceMayBeDown,
+        };
+    }
+
+    /// <summary>A long job that a worker has taken after a failed attempt.</summary>
+    private static UndoneRun? FindWithWorker(in TaskFrame task) =>
+        task.IsRunning && task.ToRecord(queue: null).Runs.FindFailing() is { CanExpire: true } run
+            ? new(UnsentRun.FailingSinceMs(run), IsProblem: false)
+            : null;
+
+    private bool IsProblem(in TaskFrame task, UnsentRun unsent, ServiceHealth service, RetryNotes notes)
+    {
+        // If a service fails most calls, each run may still get through before it is late.
+        if (service.KeepsFailing)
+            return true;
+
+        // The wait counts from the start of the first attempt, which alone can last longer than late_after, as when a
+        // worker dies. If that attempt has only just failed, its retry gets a chance before the run is a problem.
+        var run = unsent.Run!;
+        var hasJustFailed = run.LastAttempt is { } last && last.StartMs == unsent.SinceMs && !HasLasted(last.EndMs);
+        if (!HasLasted(unsent.SinceMs) || hasJustFailed)
+            return false;
+        if (!service.Works || FailsByItself(unsent, service, notes))
+            return true;
+
+        // In a queue, the forecast knows whether a run will make its deadline.
+        var isOutsideQueue = task.Definition.Queue.IsEmpty;
+        return unsent.RetryTime.IsHalfOverAt(nowMs) || (isOutsideQueue && unsent.Deadline.IsHalfOverAt(nowMs));
+    }
+
+    /// <summary>
+    /// Whether the run keeps failing although its service works, as an order that breaks the job does. If only other
+    /// endpoints of the host show that it works, any three failures count.
+    /// </summary>
+    private bool FailsByItself(UnsentRun unsent, ServiceHealth service, RetryNotes notes) =>
+        unsent.Run is { Failures: >= FailuresOfBadItem, LastAttempt: { } last }
+        && last.EndMs - unsent.SinceMs >= _lateAfterMs
+        && (notes.FailuresAlone >= FailuresAloneOfBadItem || service.IsOfHost);
+
+    /// <summary>
+    /// During an upgrade, a member with 0.7 can hold back even the first attempts to an endpoint, and does not report
+    /// them as late. So a late run to such an endpoint counts as retrying.
+    /// </summary>
+    private bool IsHeldBy07(EncodedDefinition definition, UnsentRun unsent) =>
+        _heldBy07.Count > 0 && definition.RetryForMs != 0 && HasLasted(unsent.SinceMs)
+        && (_heldBy07.Contains(EndpointUrl.HashOf(definition.Utf8Url))
+            || _heldBy07.Contains(EndpointUrl.HashOfOrigin(definition.Utf8Url)));
+
+    private bool HasLasted(long sinceMs) => nowMs - sinceMs >= _lateAfterMs;
+}

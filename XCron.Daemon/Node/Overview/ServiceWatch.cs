@@ -1,0 +1,234 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// Collects the evidence on whether the called services work, from the attempts of all nodes in the log. It also knows
+/// since when it has been able to collect it. Nothing here is stored, so a node that starts has no evidence.
+/// Thread-safe.
+/// </summary>
+/// <param name="lateAfter">Returns the setting late_after.</param>
+internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
+{
+    /// <summary>Further endpoints are judged by their host. Further hosts have no evidence.</summary>
+    private const int MaxServices = 4096;
+
+    /// <summary>
+    /// Further runs need no notes. If so many fail alone, their alert is open. If so many are resumed, their attempts
+    /// soon give evidence for the others.
+    /// </summary>
+    private const int MaxNotes = 100_000;
+
+    /// <summary>
+    /// An endpoint with fewer recent attempts is also judged by its host. That matters where each task has its own
+    /// path, such as /price/red-shoes.
+    /// </summary>
+    private const int EnoughAttempts = 3;
+
+    /// <summary>If this node has not followed the log for so long, its watch begins anew. An election is shorter.
+    /// </summary>
+    private const long BreakMs = 15_000;
+
+    private readonly Lock _lock = new();
+
+    // By the hash of the endpoint, and by the hash of its scheme, host and port.
+    private readonly Dictionary<uint, RecentAttempts> _endpoints = [];
+    private readonly Dictionary<uint, RecentAttempts> _hosts = [];
+
+    // Only for tasks with an open run that has failed.
+    private readonly Dictionary<TaskId, RetryNotes> _notes = [];
+
+    private long _watchedSinceMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    // When this node was last seen to follow the log. Null until that is checked for the first time.
+    private long? _followedMs;
+
+    /// <summary>Since when this node has followed the log without a break.</summary>
+    public long WatchedSinceMs
+    {
+        get
+        {
+            var nowMs = NowMs;
+            lock (_lock)
+                return IsInBreak(nowMs) ? nowMs : _watchedSinceMs;
+        }
+    }
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    private long QuarterMs => (long)lateAfter().TotalMilliseconds / 4;
+
+    /// <summary>Call this about once a second.</summary>
+    public Task TurnAsync(bool followsLog)
+    {
+        var nowMs = NowMs;
+        var quarterMs = QuarterMs;
+        lock (_lock)
+        {
+            if (IsInBreak(nowMs))
+                _watchedSinceMs = nowMs;
+            if (followsLog || _followedMs is null)
+                _followedMs = nowMs;
+            ForgetIdle(_endpoints, nowMs, quarterMs);
+            ForgetIdle(_hosts, nowMs, quarterMs);
+            if (_notes.Count == 0)
+                _notes.TrimExcess();
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>The state now has runs whose attempts this node has not seen.</summary>
+    public void StateReplaced()
+    {
+        var nowMs = NowMs;
+        lock (_lock)
+        {
+            _watchedSinceMs = nowMs;
+            _notes.Clear();
+        }
+    }
+
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        if (before.Runs.Find(run.Sequence) is not { } open)
+            return;
+
+        // A run also fails when its time is over. Its last attempt was counted when that ended.
+        var endsWithAttempt = open.State is RunState.Claimed or RunState.Accepted;
+        if (endsWithAttempt && run.Status is RunStatus.Ok or RunStatus.Failed)
+            Note(before, open, isSuccess: run.Status == RunStatus.Ok, run.EndMs);
+        if (open.IsFailing || run.Status != RunStatus.Ok)
+            Forget(before.Id);
+    }
+
+    public void OpenRunsChanged(TaskRecord before, TaskRecord after)
+    {
+        foreach (var run in after.Runs)
+        {
+            if (before.Runs.Find(run.Sequence) is not { } former)
+                continue;
+
+            if (run.HasFailedSince(former))
+                Note(after, former, isSuccess: false, run.LastAttempt!.EndMs);
+            else if (run.CanExpire && !former.CanExpire)
+                Note(after, former, isSuccess: true, Math.Max(run.Job!.AcceptedMs, run.Job.LastReportMs));
+
+            var isResumed = before.Phase == TaskPhase.Paused && after.Phase != TaskPhase.Paused;
+            var hasNewUrl = run.IsUrlChanged && !after.Definition.Utf8Url.SequenceEqual(before.Definition.Utf8Url);
+            if (run.IsFailing && (isResumed || hasNewUrl))
+                NoteFreshStart(after.Id, attemptsAtFormerUrl: hasNewUrl ? run.Attempt : 0);
+        }
+    }
+
+    public void Forget(TaskId task)
+    {
+        lock (_lock)
+            _notes.Remove(task);
+    }
+
+    /// <summary>All fields are 0 if there is nothing to note.</summary>
+    public RetryNotes NotesOf(TaskId task)
+    {
+        lock (_lock)
+            return _notes.GetValueOrDefault(task);
+    }
+
+    public ServiceHealth HealthOf(ReadOnlySpan<byte> url, long nowMs, TimeSpan span)
+    {
+        var endpoint = EndpointUrl.HashOf(url);
+        var host = EndpointUrl.HashOfOrigin(url);
+        var spanMs = (long)span.TotalMilliseconds;
+        var quarterMs = QuarterMs;
+        lock (_lock)
+        {
+            var own = _endpoints.GetValueOrDefault(endpoint)?.Read(nowMs, spanMs, quarterMs) ?? default;
+            if (own.Works || own.Attempts >= EnoughAttempts || !_hosts.TryGetValue(host, out var ofHost))
+                return own;
+            return ofHost.Read(nowMs, spanMs, quarterMs) with { IsOfHost = true };
+        }
+    }
+
+    private static bool IsRecent(long timeMs, long nowMs, long quarterMs) =>
+        Math.Abs(nowMs - timeMs) < RecentAttempts.KeptQuarters * quarterMs;
+
+    private static void ForgetIdle(Dictionary<uint, RecentAttempts> services, long nowMs, long quarterMs)
+    {
+        foreach (var (hash, attempts) in services)
+        {
+            if (!IsRecent(attempts.LastEndMs, nowMs, quarterMs))
+                services.Remove(hash);
+        }
+    }
+
+    private static RecentAttempts? FindOrAdd(Dictionary<uint, RecentAttempts> services, uint hash)
+    {
+        if (!services.TryGetValue(hash, out var attempts) && services.Count < MaxServices)
+            services[hash] = attempts = new();
+        return attempts;
+    }
+
+    /// <summary>A step of the clock is a break too, because the times of the evidence are then wrong.</summary>
+    private bool IsInBreak(long nowMs) => _followedMs is { } lastMs && Math.Abs(nowMs - lastMs) >= BreakMs;
+
+    /// <param name="run">The run during the attempt.</param>
+    private void Note(TaskRecord task, OpenRun run, bool isSuccess, long endMs)
+    {
+        // An attempt at a former URL says nothing about the present one. A node that catches up sees old attempts.
+        var quarterMs = QuarterMs;
+        if (run.IsUrlChanged || !IsRecent(endMs, NowMs, quarterMs))
+            return;
+
+        var url = task.Definition.Utf8Url;
+        var endpointHash = EndpointUrl.HashOf(url);
+        var hostHash = EndpointUrl.HashOfOrigin(url);
+        lock (_lock)
+        {
+            var endpoint = FindOrAdd(_endpoints, endpointHash);
+            var host = FindOrAdd(_hosts, hostHash);
+            if (isSuccess)
+            {
+                host?.NoteSuccess(endMs, quarterMs);
+                CountFailuresAlone(endpoint?.NoteSuccess(endMs, quarterMs) ?? []);
+                return;
+            }
+
+            host?.NoteFailure(task.Id, endMs, quarterMs);
+            endpoint?.NoteFailure(task.Id, endMs, quarterMs);
+            if (endpoint is { IsInTrouble: false } && _notes.Count < MaxNotes)
+                _notes.TryAdd(task.Id, default);
+        }
+    }
+
+    /// <summary>A task without notes has ended since it failed. The caller holds the lock.</summary>
+    private void CountFailuresAlone(TaskId[] tasks)
+    {
+        foreach (var task in tasks)
+        {
+            if (_notes.TryGetValue(task, out var notes))
+                _notes[task] = notes with { FailuresAlone = notes.FailuresAlone + 1 };
+        }
+    }
+
+    private void NoteFreshStart(TaskId task, int attemptsAtFormerUrl)
+    {
+        var nowMs = NowMs;
+        lock (_lock)
+        {
+            if (!_notes.TryGetValue(task, out var notes) && _notes.Count == MaxNotes)
+                return;
+            _notes[task] = attemptsAtFormerUrl == 0
+                ? notes with { FreshStartMs = nowMs }
+                : new(nowMs, attemptsAtFormerUrl, FailuresAlone: 0);
+        }
+    }
+}
+
+/// <summary>What this node has seen of a retrying run, and the state does not say.</summary>
+/// <param name="FreshStartMs">When its task was last resumed or got another URL.</param>
+/// <param name="AttemptsAtFormerUrl">The attempts up to this number went to another URL.</param>
+/// <param name="FailuresAlone">How often it has failed between two successes of other runs at its endpoint.</param>
+internal readonly record struct RetryNotes(long FreshStartMs, int AttemptsAtFormerUrl, int FailuresAlone);
