@@ -61,6 +61,54 @@ internal sealed class TlsTests : DaemonFixture
         Assert.That(members.GetArrayLength(), Is.EqualTo(3), "nobody was let in");
     }
 
+    [Test]
+    [Category("Release")]
+    public async Task An_authority_that_expires_is_a_problem_and_then_the_reason_why_a_node_does_not_start()
+    {
+        string[][] arguments = [.. Enumerable.Range(0, 3).Select(place => Certificates(_authority, $"node{place}"))];
+        await File.WriteAllTextAsync(_authority.AuthorityPath, _authority.Renew(TimeSpan.FromSeconds(20)));
+        await Daemons.StartThreeAsync(place => arguments[place]);
+
+        await UntilStatusSaysAsync(Daemons[0], $"certificate authority of node {Daemons[2].Address} expires soon");
+        await UntilStatusSaysAsync(Daemons[0], $"certificate authority of node {Daemons[2].Address} has expired");
+        await Daemons[2].KillAsync();
+        var (code, said) = await Daemons[2].RunAsync();
+
+        Assert.That(code, Is.EqualTo(2));
+        Assert.That(said, Does.Match(@"peer_ca is .*must have a valid authority, but CN=cluster expired at"));
+    }
+
+    [Test]
+    [Category("Release")]
+    public async Task Links_that_fail_for_a_certificate_say_so_in_both_directions()
+    {
+        var (certificate, key) = _authority.Issue("short", until: TimeSpan.FromSeconds(20));
+        await Daemons.StartThreeAsync(place => place == 2
+            ? ["--tls.peer_cert", certificate, "--tls.peer_key", key, "--tls.peer_ca", _authority.AuthorityPath]
+            : Certificates(_authority, $"node{place}"));
+        await UntilStatusSaysAsync(Daemons[0], $"certificate of node {Daemons[2].Address} has expired");
+
+        // The connections between the other two nodes stay open.
+        await Daemons[1].KillAsync();
+        Daemons[1].Start();
+        await Daemons[1].WaitUntilReadyAsync();
+
+        await UntilStatusSaysAsync(Daemons[0], "certificate is not accepted: it expired at");
+        await UntilStatusSaysAsync(Daemons[0], "its own certificate has expired");
+        Assert.That(await ReadProblemsAsync(Daemons[0]), Does.Contain("Check [tls]").And.Not.Contain("firewall"));
+    }
+
+    private static async Task<string> ReadProblemsAsync(DaemonProcess daemon) =>
+        $"{(await daemon.GetAsync("/xcron/status")).GetProperty("data").GetProperty("problems")}";
+
+    private static async Task UntilStatusSaysAsync(DaemonProcess daemon, string words)
+    {
+        var problems = "";
+        await Eventually.HoldsAsync(
+            async () => (problems = await ReadProblemsAsync(daemon)).Contains(words, StringComparison.Ordinal),
+            () => $"no \"{words}\" in {problems}");
+    }
+
     private static string[] Certificates(TestAuthority authority, string name)
     {
         var (certificate, key) = authority.Issue(name);

@@ -220,7 +220,7 @@ internal sealed class BacklogStatusTests
 
     // People pause a task, upgrade the nodes, and resume it.
     [Test]
-    public void After_a_restart_a_run_is_late_only_if_it_was_not_paused([Values] bool isPaused)
+    public void After_an_outage_no_run_is_late_whether_or_not_it_was_paused([Values] bool isPaused)
     {
         Create(1, isPaused ? """ "paused":true, """ : "");
         KillAllUntil(100);
@@ -230,7 +230,7 @@ internal sealed class BacklogStatusTests
         GoOnTo(150);
 
         Assert.That(_cluster.History.Calls, Has.Count.EqualTo(1));
-        Assert.That(Alerts(), isPaused ? Does.Not.Contain("runs_late") : Does.Contain("runs_late"));
+        Assert.That(Alerts(), Does.Contain("outage").And.Not.Contain("runs_late"));
     }
 
     // Three nodes send 192 at once, so most of the runs wait for some seconds after the resume.

@@ -145,7 +145,8 @@ internal sealed class SchedulerProcess : IDisposable
     };
 
     /// <summary>Hands over shards and leadership, lets callbacks end, and is gone: what SIGTERM does.</summary>
-    public void Stop() => Context.Do(() => _loops.Add(StopAsync()));
+    /// <param name="closeApi">Completes when the last request has ended. Null: at once.</param>
+    public void Stop(Task? closeApi = null) => Context.Do(() => _loops.Add(StopAsync(closeApi ?? Task.CompletedTask)));
 
     /// <summary>The wall clock was set: a loop that sleeps a second sees it within one.</summary>
     public void ClockSet(long nowMs) => _timingDueMs = Math.Min(_timingDueMs, nowMs + TimingLoop.MaxSleepMs);
@@ -194,6 +195,7 @@ internal sealed class SchedulerProcess : IDisposable
         Loggers = new DefectLog(_defects),
         FiringMetrics = new CountingMetrics(),
         Machine = static () => new MachineFigures(),
+        Certificates = () => _machine.Certificates,
         Targets = _world.Target.DoorOf(this),
         Start = StartBeside,
         PollInterval = _world.Timeouts.Look,
@@ -270,10 +272,10 @@ internal sealed class SchedulerProcess : IDisposable
         return sleepMs == 0;
     }
 
-    private async Task StopAsync()
+    private async Task StopAsync(Task closeApi)
     {
         IsStopping = true;
-        await Scheduler.StopAsync(TimeSpan.Zero, static _ => Task.CompletedTask, CancellationToken.None);
+        await Scheduler.StopAsync(TimeSpan.Zero, _ => closeApi, CancellationToken.None);
         HasStopped = true;
     }
 

@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Tls;
 using XCron.Daemon.Tests.Node.History;
 using XCron.Raft;
 using XCron.Raft.Cluster;
@@ -57,6 +58,8 @@ internal sealed class SimulatedMachine(
 
     /// <summary>It tells the others neither its links nor its troubles, as the releases before 0.5.</summary>
     public bool HidesCondition { get; set; }
+
+    public CertificateTerm[] Certificates { get; set; } = [];
 
     /// <summary>Nothing starts here any more: it was removed from the cluster, or is another one now.</summary>
     public bool IsRetired { get; private set; }

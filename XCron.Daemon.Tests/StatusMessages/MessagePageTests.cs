@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
@@ -93,6 +94,12 @@ internal sealed class MessagePageTests
         Of("history_failing", "its files are slow or do not respond"), Of("history_copying"), Of("history_gap"),
         Of("certificate_expiring", "tls.peer_cert"),
         Of("certificate_expiring", "tls.peer_cert") with { Expired = true },
+        Of("certificate_expiring", "tls.peer_ca"), Of("certificate_expiring", "tls.peer_ca") with { Expired = true },
+        Of("link_broken", "its own certificate has expired") with { Peer = "10.0.0.3:9900" },
+        Of("node_not_ready", "stopping takes longer than drain_timeout"), Of("runs_late"), Of("outage").ForTeams()!,
+        .. from expired in (bool[])[false, true]
+           from stops in (bool[])[false, true]
+           select Of("calendar_ending", "2026-12-31", "cn") with { Expired = expired, StopsTasks = stops },
         Of("alerts_undeliverable", "connection refused", "dingtalk+https://oapi.dingtalk.com/…"),
         Of("memory_nearly_full", "85 % of the limit, most of it for order/ (90 %)"), Of("writes_refused", "memory"),
         Of("writes_refused", "disk"), Of("writes_failing"), Of("writes_failing", name: null),

@@ -82,7 +82,7 @@ internal sealed record Finding
         + "the last failed task was removed, or a backlog is expected to end.")]
     public Moment? Until { get; init; }
 
-    [Description("For certificate_expiring: whether until has passed.")]
+    [Description("For certificate_expiring: whether until has passed. For calendar_ending: whether it has run out.")]
     public bool Expired { get; init; }
 
     [Description("How many tasks, times or runs it is about.")]
@@ -108,6 +108,9 @@ internal sealed record Finding
 
     /// <summary>The family, even if only one task is concerned, so that a second task joins the incident.</summary>
     internal string? FamilyKey { get; init; }
+
+    /// <summary>For calendar_ending: whether it has no weekdays, so that its tasks stop. Null if unknown.</summary>
+    internal bool? StopsTasks { get; init; }
 }
 
 /// <summary>What to do about a problem.</summary>
@@ -336,7 +339,7 @@ internal static class FindingKinds
     /// <summary>With the first task of each chain, and count.</summary>
     public const string AheadOfClock = "ahead_of_clock";
 
-    /// <summary>With name, the setting as detail, until and expired. A notice at first.</summary>
+    /// <summary>With name, the setting as detail, until and expired. A problem or a notice.</summary>
     public const string CertificateExpiring = "certificate_expiring";
 
     /// <summary>With disk or memory as detail, and for a disk with name.</summary>

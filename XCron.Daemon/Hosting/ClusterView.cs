@@ -3,6 +3,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Platform;
 using XCron.Daemon.State.Tables;
@@ -50,6 +51,8 @@ internal sealed class ClusterView(
     /// <summary>Null if this node writes no backups.</summary>
     public required NodeBackups? Backups { get; init; }
 
+    public required FiringPipeline Firing { get; init; }
+
     public bool IsAlone => raft.IsAlone;
 
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
@@ -69,7 +72,12 @@ internal sealed class ClusterView(
     public void Reload(XCronOptions newer) => _options = newer;
 
     /// <summary>Returns each member as the alerts see it. Empty before this node runs.</summary>
-    public IReadOnlyList<MemberHealth> ReadHealth() => [.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)];
+    public IReadOnlyList<MemberHealth> ReadHealth() =>
+    [
+        .. from member in raft.Status?.Membership.Members ?? []
+           let hasAnswered = member.Id == raft.Self || poll.Answers.Any(answer => answer.Id == member.Id)
+           select HealthOf(member) with { HasAnswered = hasAnswered },
+    ];
 
     /// <summary>The first and the latest failure of a period in which writes fail on a majority, or null.</summary>
     public (long FirstMs, long LastMs)? FindWritesFailingOnMost()
@@ -95,29 +103,7 @@ internal sealed class ClusterView(
         AppliedIndex = raft.Status?.Applied.Value ?? 0,
         Machine = MachineReports.Of(around.Machine()),
         OtherSettings = { settings.DifferentFrom(new(request.SharedSecret, request.Settings)) },
-        Condition = new NodeCondition
-        {
-            NotReady = readiness.Trouble() ?? "",
-            FollowsLog = readiness.FollowsLog,
-            SecondCluster = raft.WhySecondCluster ?? "",
-            NamesNoPeers = !_options.IsMeantForMany,
-            KeysEmptiedBy = _options.KeysEmptiedBy,
-            IsPeerPortOpen = _options is { IsPeerPortLocked: true, ListensOnLoopback: false } && !raft.IsAlone,
-            Links = { poll.Links },
-            OddSettings = { poll.FindOddSettings() ?? [] },
-            IsDiskFull = raft.IsDiskFull,
-            FailingWrites = Writes.Read(),
-            HistoryTrouble = History?.FindTrouble() is { } found
-                ? new() { Kind = found.Kind, Detail = found.Detail ?? "", UntilMs = found.Until?.UnixMs ?? 0 }
-                : null,
-            IsLoading = IsLoading,
-            HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
-
-            // These are no claims of runs. For each member: the IP address of another process that claims to be it.
-            Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
-            Certificates = { around.Certificates().ToDictionary() },
-            Backups = Backups is null ? null : ConditionOf(Backups),
-        },
+        Condition = ReadOwnCondition(),
     };
 
     public ClusterFigures Read() => raft.Status is { } status ? ClusterFiguresOf(status, poll.Answers) : Unknown();
@@ -147,6 +133,12 @@ internal sealed class ClusterView(
 
     private static LostCluster MessageOf(LostBackup lost) =>
         new() { Cluster = lost.Cluster, Location = lost.Location, TimeMs = lost.Time.UnixMs, OldestMs = lost.OldestMs };
+
+    private static MemberCertificate[] CertificatesOf(NodeCondition condition) =>
+    [
+        .. condition.Certificates.Select(end => new MemberCertificate(
+            end.Key, condition.CertificateStarts.TryGetValue(end.Key, out var startMs) ? startMs : null, end.Value)),
+    ];
 
     private static ulong IdOf(SeatClaim claim) => claim.Member.Id.Value;
 
@@ -196,6 +188,36 @@ internal sealed class ClusterView(
             var offset = Clock.GetUtcNow() - time.GetUtcNow();
             return offset.Duration() > TimeSpan.FromSeconds(1) ? offset : TimeSpan.Zero;
         }
+    }
+
+    private NodeCondition ReadOwnCondition()
+    {
+        var certificates = around.Certificates().ToArray();
+        return new NodeCondition
+        {
+            NotReady = readiness.Trouble() ?? "",
+            FollowsLog = readiness.FollowsLog,
+            SecondCluster = raft.WhySecondCluster ?? "",
+            NamesNoPeers = !_options.IsMeantForMany,
+            KeysEmptiedBy = _options.KeysEmptiedBy,
+            IsPeerPortOpen = _options is { IsPeerPortLocked: true, ListensOnLoopback: false } && !raft.IsAlone,
+            Links = { poll.Links },
+            OddSettings = { poll.FindOddSettings() ?? [] },
+            IsDiskFull = raft.IsDiskFull,
+            FailingWrites = Writes.Read(),
+            HistoryTrouble = History?.FindTrouble() is { } found
+                ? new() { Kind = found.Kind, Detail = found.Detail ?? "", UntilMs = found.Until?.UnixMs ?? 0 }
+                : null,
+            IsLoading = IsLoading,
+            HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
+
+            // These are no claims of runs. For each member: the IP address of another process that claims to be it.
+            Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
+            Certificates = { certificates.ToDictionary(static one => one.Setting, static one => one.EndMs) },
+            CertificateStarts = { certificates.ToDictionary(static one => one.Setting, static one => one.StartMs) },
+            OldestOverdueMs = Firing.OldestOverdueMs,
+            Backups = Backups is null ? null : ConditionOf(Backups),
+        };
     }
 
     private ClusterFigures Unknown() => new()
@@ -311,7 +333,8 @@ internal sealed class ClusterView(
             OddSettings = condition?.OddSettings ?? [],
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
-            Certificates = condition?.Certificates ?? [],
+            OldestOverdueMs = condition is { HasOldestOverdueMs: true } ? condition.OldestOverdueMs : null,
+            Certificates = condition is null ? [] : CertificatesOf(condition),
             HistoryTrouble = condition?.HistoryTrouble is not { } history ? null : new Finding
             {
                 Kind = history.Kind,

@@ -3,6 +3,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Pipeline;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Node.Reach;
 using XCron.Daemon.State;
 
@@ -24,6 +25,10 @@ internal sealed class NodeFigures(
     NodeBackups? backups,
     Func<NamePrefix?, StatusOperation> statusOf) : INodeFigures
 {
+    public required OutageWatch Outages { get; init; }
+
+    public required UnsentRuns Unsent { get; init; }
+
     public bool IsUpToDate => readiness.IsUpToDate;
 
     public long OldestOverdueMs => firing.OldestOverdueMs;
@@ -40,6 +45,11 @@ internal sealed class NodeFigures(
 
     public bool MayHaveLostData => backups is { Loss.IsUndecided: true }
         || cluster.Read().Members.Any(static member => member.Lost.Count > 0);
+
+    public bool MayReportOutage => Outages.MayReport;
+
+    public (long Delayed, long Later) CountUnsent(long outageEndMs, TimeSpan lateAfter) =>
+        Unsent.Count(outageEndMs, lateAfter);
 
     public long TakeLateAtStartMs() => firing.TakeLateAtStartMs();
 

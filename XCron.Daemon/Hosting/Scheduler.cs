@@ -20,6 +20,8 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
@@ -147,9 +149,17 @@ internal sealed class Scheduler : IAsyncDisposable
             Writes = _writes,
             History = _history,
             Backups = _backups,
+            Firing = _firing,
+        };
+        _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
+        {
+            Self = Session.Node, Interval = around.PollInterval,
         };
         var figures = new NodeFigures(
-            around, Readiness, _firing, _handover, _memory, _poll, _clusterView, _backups, StatusOf);
+            around, Readiness, _firing, _handover, _memory, _poll, _clusterView, _backups, StatusOf)
+        {
+            Outages = _outages, Unsent = new(_state, Session.Node, options.Slots, _time),
+        };
         _alerts = new AlertLoop(_state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
         PeerRequests = new PeerRequests(_raft, _portLock, _clusterView, _probes, _tests, _history);
@@ -162,10 +172,6 @@ internal sealed class Scheduler : IAsyncDisposable
         ApiParts = ApiPartsOf(options, stateAccess);
         Api = new ApiEndpoints(ApiParts);
         Status = StatusOf(null);
-        _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
-        {
-            Self = Session.Node, Interval = around.PollInterval,
-        };
         Connect();
     }
 
@@ -294,9 +300,10 @@ internal sealed class Scheduler : IAsyncDisposable
     public async Task StopAsync(TimeSpan delay, Func<CancellationToken, Task> closeApi, CancellationToken atOnce)
     {
         var start = _time.GetTimestamp();
-        Readiness.Stage = "stopping";
+        Readiness.Stage = Findings.Stopping;
         var eventsEnding = Api.Events.StopAsync();
         using var late = new CancellationTokenSource(_options.Get(Settings.DrainTimeout), _time);
+        using var overdue = late.Token.Register(() => Readiness.Stage = RunErrors.StoppingTooLong.English);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, atOnce);
         if (HasRaftStarted)
         {
@@ -334,13 +341,14 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private void Connect()
     {
+        // The gap of an outage is noted first. As soon as the lease is renewed, the alerts look for late runs.
+        _state.Observe(_outages);
         _state.Observe(_lease);
         _state.Observe(_liveness);
         _state.Observe(_recalls);
         _state.Observe(_firing);
         _state.Observe(_handover);
         _state.Observe(_runs);
-        _state.Observe(_outages);
         _state.Observe(Api.Events);
         if (_history is not null)
         {

@@ -43,7 +43,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
         _rates = new RateSampler(
             () => Scheduler!.State.Counters, () => Scheduler!.Readiness.ReasonNotReady() is null, clock, _logger);
         _firingMeters = new FiringMeters(_metrics);
-        _metrics.ObserveCertificates(tls.SecondsLeft);
+        _metrics.ObserveCertificates(tls.SecondsLeft, tls.Lifetimes);
         var around = new Surroundings
         {
             Raft = _raft,
@@ -59,7 +59,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Loggers = loggers,
             FiringMetrics = _firingMeters,
             Machine = () => _machine.Latest,
-            Certificates = tls.Presented,
+            Certificates = tls.Needed,
             Rates = _rates.Read,
             RequestFinished = _metrics.RequestFinished,
         };

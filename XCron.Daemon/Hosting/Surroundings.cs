@@ -48,8 +48,8 @@ internal sealed record Surroundings
 
     public required Func<MachineFigures> Machine { get; init; }
 
-    /// <summary>When each certificate that this node presents ends.</summary>
-    public Func<IEnumerable<(string Setting, long EndMs)>> Certificates { get; init; } = static () => [];
+    /// <inheritdoc cref="NodeTls.Needed"/>
+    public Func<IEnumerable<CertificateTerm>> Certificates { get; init; } = static () => [];
 
     public Func<RateFigures?> Rates { get; init; } = static () => null;
 

@@ -137,6 +137,8 @@ internal static class AlertMessages
             FindingKinds.RestoreUnfinished =>
                 new("No task with done_within is paused by a restore any more", "恢复备份时暂停的 done_within 任务均已处理"),
             FindingKinds.AheadOfClock => new("No task is ahead of the clock any more", "已没有任务超前于时钟"),
+            FindingKinds.CertificateExpiring when found.Detail == Findings.OfAuthority =>
+                new($"Node {name} no longer depends on the old certificate authority", $"节点 {name} 已不再依赖旧的 CA 证书"),
             FindingKinds.CertificateExpiring =>
                 new($"Node {name} no longer presents the old {found.Detail}", $"节点 {name} 已不再使用旧的 {found.Detail}"),
             FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),

@@ -109,9 +109,7 @@ internal static class FindingMessages
                     $"Add this line to [peer] in its configuration, in place of any peer_hosts: {found.Detail}",
                     $"请在它的配置 [peer] 中加入这一行，并去掉 peer_hosts：{found.Detail}"),
             FindingKinds.NodeDrained => Say($"Node {name} is drained", $"节点 {name} 已排空"),
-            FindingKinds.LinkBroken =>
-                Say($"Node {name} cannot reach node {found.Peer}", $"节点 {name} 无法连接节点 {found.Peer}", detail)
-                    .Advise(NextActions.FixNode, "Check the network and the firewall between them.", "请检查两者之间的网络和防火墙。"),
+            FindingKinds.LinkBroken => OfLink(found),
             FindingKinds.ClockWrong =>
                 Say($"The clock of node {name} differs by {found.Detail} s", $"节点 {name} 的时钟偏差 {found.Detail} 秒")
                     .Advise(NextActions.FixNode, "Synchronize the clocks with NTP.", "请用 NTP 同步时钟。"),
@@ -141,21 +139,77 @@ internal static class FindingMessages
                     $"It lacks rows from before {end.English}, and no other node has them.",
                     $"缺少 {end.Chinese} 之前的部分记录，其他节点上也没有。")),
             FindingKinds.HistoryShort => OfShortHistory(found, zone),
-            FindingKinds.CertificateExpiring when InWords.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
-                    found.Expired
-                        ? $"A certificate of node {name} has expired"
-                        : $"A certificate of node {name} expires soon",
-                    found.Expired ? $"节点 {name} 的证书已过期" : $"节点 {name} 的证书即将过期",
-                    new(
-                        $"The end of {found.Detail} is {end.English}. After that, new connections that use it fail, "
-                            + "also after a restart.",
-                        $"{found.Detail} 的有效期到 {end.Chinese}。此后新连接都会失败，节点重启后也无法恢复连接。"))
-                .Advise(
-                    NextActions.RenewCertificate,
-                    "Overwrite the file with a new certificate. No restart is needed.",
-                    "请用新证书覆盖该文件，无需重启。"),
+            FindingKinds.CertificateExpiring => OfCertificate(found, zone),
             _ => null,
         };
+    }
+
+    private static Message OfLink(Finding found)
+    {
+        var message = Say(
+            $"Node {found.Name} cannot reach node {found.Peer}", $"节点 {found.Name} 无法连接节点 {found.Peer}",
+            DetailOf(found));
+        return Findings.IsTlsError(found.Detail)
+            ? message.Advise(
+                NextActions.RenewCertificate,
+                "Check [tls] on both nodes. Each needs a valid peer_cert, from an authority in the other's peer_ca.",
+                "请检查两个节点的 [tls]。每个节点都需要有效的 peer_cert，且其 CA 在对方的 peer_ca 中。")
+            : message.Advise(
+                NextActions.FixNode, "Check the network and the firewall between them.", "请检查两者之间的网络和防火墙。");
+    }
+
+    private static Message OfCertificate(Finding found, Zone zone)
+    {
+        var time = InWords.TimeInZone(found.Until!.Value.UnixMs, zone);
+        var end = new Wording($"The end of {found.Detail} is {time.English}.", $"{found.Detail} 的有效期到 {time.Chinese}。");
+        Wording state = found.Expired ? new("has expired", "已过期") : new("expires soon", "即将过期");
+        if (found.Detail == Findings.OfAuthority)
+        {
+            var consequence = new Wording(
+                "After that, the nodes cannot open new connections to each other, and none of them can start.",
+                "此后节点之间无法建立新连接，节点也无法启动。");
+            return Say(
+                    $"The certificate authority of node {found.Name} {state.English}",
+                    $"节点 {found.Name} 的 CA 证书{state.Chinese}", Wording.Sentences(end, consequence))
+                .Advise(
+                    NextActions.RenewCertificate,
+                    "Add a new authority to peer_ca on all nodes. Then give each node a certificate from it. Restart "
+                        + "no node until then.",
+                    "请先在所有节点的 peer_ca 中加入新的 CA，再为每个节点换上它签发的证书。在此之前不要重启任何节点。");
+        }
+
+        return Say(
+                $"A certificate of node {found.Name} {state.English}", $"节点 {found.Name} 的证书{state.Chinese}",
+                Wording.Sentences(
+                    end,
+                    new(
+                        "After that, new connections that use it fail, also after a restart.",
+                        "此后新连接都会失败，节点重启后也无法恢复连接。")))
+            .Advise(
+                NextActions.RenewCertificate, "Overwrite the file with a new certificate. No restart is needed.",
+                "请用新证书覆盖该文件，无需重启。");
+    }
+
+    private static Message OfCalendar(Finding found)
+    {
+        var name = found.Name;
+        var last = found.Detail;
+        Wording consequence = (found.Expired, found.StopsTasks) switch
+        {
+            (true, true) => new("Its tasks have stopped, because it has no weekdays.", "它没有每周固定的工作日，使用它的任务已经停止。"),
+            (true, _) => new("Its tasks now run on holidays too.", "使用它的任务现在在节假日也会执行。"),
+            (false, true) => new("After that, its tasks stop, because it has no weekdays.", "它没有每周固定的工作日，此后使用它的任务会停止。"),
+            (false, false) => new("After that, its tasks also run on holidays.", "此后使用它的任务在节假日也会执行。"),
+            (false, null) => new(
+                "After that, its tasks also run on holidays. If it has no weekdays, they stop.",
+                "此后使用它的任务在节假日也会执行。如果它没有每周固定的工作日，这些任务会停止。"),
+        };
+        var message = found.Expired
+            ? Say(
+                $"Calendar {name} has run out", $"日历 {name} 已到期",
+                Wording.Sentences(new($"Its last date was {last}.", $"它的最后一天是 {last}。"), consequence))
+            : Say($"Calendar {name} has dates only through {last}", $"日历 {name} 的日期只到 {last}", consequence);
+        return message.Advise(NextActions.Configure, "Add the next dates.", "请补充之后的日期。");
     }
 
     private static Message OfShortHistory(Finding found, Zone zone)
@@ -239,12 +293,7 @@ internal static class FindingMessages
                 $"{InWords.Count(found.Count, "more item", "more items")} of the kind {found.Detail}",
                 $"另有 {found.Count} 条 {found.Detail}",
                 new("They are shown when the others have ended.", "其他同类问题结束后才会显示。")),
-            FindingKinds.CalendarEnding => Say(
-                    $"Calendar {name} has dates only through {found.Detail}", $"日历 {name} 的日期只到 {found.Detail}",
-                    new(
-                        "After that, its tasks also run on holidays. If it has no weekdays, they stop.",
-                        "此后使用它的任务在节假日也会执行。如果它没有每周固定的工作日，这些任务会停止。"))
-                .Advise(NextActions.Configure, "Add the next dates.", "请补充之后的日期。"),
+            FindingKinds.CalendarEnding => OfCalendar(found),
             FindingKinds.QueuePaused => Say(
                     $"Queue {name} is paused", $"队列 {name} 已暂停",
                     new($"{InWords.Count(found.Count, "run is", "runs are")} waiting.", $"{found.Count} 次执行正在等待。"))
@@ -278,10 +327,14 @@ internal static class FindingMessages
             new(
                 $"No node could send from {from.English} to {to.English}.",
                 $"从 {from.Chinese} 到 {to.Chinese}，没有节点能够发送。"),
-            found.Count == 0 ? null
-                : new(
+            found switch
+            {
+                { More: true } => new("Runs that were due then are sent late or skipped.", "其间到期的执行会迟到或被跳过。"),
+                { Count: 0 } => null,
+                _ => new(
                     $"{InWords.Count(found.Count, "run was", "runs were")} sent late or skipped.",
-                    $"{found.Count} 次执行因此迟到或被跳过。")));
+                    $"{found.Count} 次执行因此迟到或被跳过。"),
+            }));
         return found.Count == 0
             ? message
             : message.Advise(

@@ -32,6 +32,12 @@ internal static class Findings
     public const string OfDisk = "disk";
     public const string OfMemory = "memory";
 
+    /// <summary>The detail of node_not_ready during an orderly stop. Nodes of 0.9 report the same word.</summary>
+    public const string Stopping = "stopping";
+
+    /// <summary>The detail of certificate_expiring for the authority of the nodes.</summary>
+    public const string OfAuthority = "tls.peer_ca";
+
     /// <summary>The detail of member_gone for a node that is silent, but not down.</summary>
     public const string NotDown = "other nodes reach it, at least at times";
 
@@ -52,6 +58,13 @@ internal static class Findings
     public static bool IsOfUndoneRuns(this Finding found) =>
         found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
             or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog || found.EndsAfterADay();
+
+    /// <summary>
+    /// Whether the error of a link is about certificates or TLS. The error is a text of xcron, .NET or OpenSSL, so only
+    /// what people read may depend on this.
+    /// </summary>
+    public static bool IsTlsError(string? error) => error is not null
+        && (error.Contains("certificate", StringComparison.Ordinal) || error.Contains("TLS", StringComparison.Ordinal));
 
     /// <summary>Whether the finding simply expires. Its end says nothing about the work, so it is no news.</summary>
     public static bool EndsAfterADay(this Finding found) =>
@@ -103,7 +116,8 @@ internal static class Findings
             }
         }
 
-        foreach (var link in cluster?.BrokenLinks ?? [])
+        // The first of the two directions stands for both. Only the node that refuses a certificate knows why it fails.
+        foreach (var link in (cluster?.BrokenLinks ?? []).OrderByDescending(static link => IsTlsError(link.Error)))
         {
             yield return new Finding
             {

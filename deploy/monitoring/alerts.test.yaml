@@ -44,6 +44,8 @@ tests:
       - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="b:9910"}', values: '1x20'}
       - {series: 'xcron_runs_total{job="xcron", status="failed", instance="b:9910"}', values: '7x20'}
       - {series: 'xcron_config_last_reload_successful{job="xcron", instance="b:9910"}', values: '1x20'}
+      - {series: 'xcron_certificate_expiry_seconds{job="xcron", instance="b:9910", file="tls.peer_cert"}', values: '864000x20'}
+      - {series: 'xcron_certificate_lifetime_seconds{job="xcron", instance="b:9910", file="tls.peer_cert"}', values: '2592000x20'}
       - {series: 'xcron_runs_outstanding{job="xcron", instance="b:9910"}', values: '0x20'}
       - {series: 'xcron_machine_disk_free_bytes{job="xcron", instance="b:9910"}', values: '50x20'}
       - {series: 'xcron_machine_disk_total_bytes{job="xcron", instance="b:9910"}', values: '100x20'}

@@ -89,7 +89,10 @@ groups:
         annotations:
           summary: "The last {{ $value }} backups of {{ $labels.instance }} have failed. xcron status says why."
       - alert: XcronCertificateExpires
-        expr: xcron_certificate_expiry_seconds{job="xcron"} < 14 * 86400
+        # The last 14 days. For a certificate with a short life: its last quarter, but at least three days.
+        expr: >-
+          xcron_certificate_expiry_seconds{job="xcron"} < 14 * 86400
+          unless xcron_certificate_expiry_seconds > clamp_min(xcron_certificate_lifetime_seconds / 4, 3 * 86400)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.file }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."

@@ -64,7 +64,10 @@ internal sealed class FindingDetectorTests
     {
         (_log, _clock) = (new MemoryLog(version), new ManualClock(1_800_000_000_000));
         _log.AssignAll(Self);
-        var detector = new FindingDetector(_log.Tasks, Self, new AlertOptions(), _ => [_problem], _clock);
+        var detector = new FindingDetector(_log.Tasks, Self, new AlertOptions(), _ => [_problem], _clock)
+        {
+            SilentMembers = new(_log.Tasks, new SetFigures()),
+        };
         _watch = new ProblemWatch(detector, _log.Tasks, new MemoryProposer(_log), _clock);
     }
 

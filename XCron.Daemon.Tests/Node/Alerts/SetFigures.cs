@@ -37,6 +37,10 @@ internal sealed class SetFigures : INodeFigures
 
     public MemberHealth[] Members { get; set; } = [];
 
+    public bool MayReportOutage => false;
+
+    public (long Delayed, long Later) CountUnsent(long outageEndMs, TimeSpan lateAfter) => (0, 0);
+
     public long TakeLateAtStartMs() => 0;
 
     public IReadOnlyList<string>? FindOddSettings() => null;

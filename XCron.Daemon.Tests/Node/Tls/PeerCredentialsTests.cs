@@ -98,6 +98,49 @@ internal sealed class PeerCredentialsTests
             Throws.TypeOf<CertificateFileException>().With.Message.StartsWith("must contain the root certificate"));
     }
 
+    [Test]
+    public void An_expired_authority_is_named_as_the_cause()
+    {
+        var own = _authority.Issue("node1");
+        File.WriteAllText(_authority.AuthorityPath, _authority.Renew(TimeSpan.FromHours(-1)));
+
+        Assert.That(
+            () => Read(own),
+            Throws.TypeOf<CertificateFileException>().With.Property("File").EqualTo(TlsFile.Authority)
+                .And.Message.StartsWith("must have a valid authority, but CN=cluster expired at "));
+    }
+
+    [Test]
+    public void Of_an_old_and_a_new_authority_a_node_needs_the_one_that_has_signed_its_certificate()
+    {
+        using var newer = TestAuthority.Create(_directory.FullName, "newer", TimeSpan.FromDays(900));
+        File.AppendAllText(_authority.AuthorityPath, newer.Root.ExportCertificatePem());
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(Read(_authority.Issue("node1")).NeededAuthority.Subject, Is.EqualTo("CN=cluster"));
+        Assert.That(Read(newer.Issue("node1")).NeededAuthority.Subject, Is.EqualTo("CN=newer"));
+    }
+
+    [Test]
+    public void Beside_its_renewal_an_authority_may_expire([Values(-1, 1)] int hoursLeft, [Values] bool isFirst)
+    {
+        var own = _authority.Issue("node1");
+        var old = _authority.Renew(TimeSpan.FromHours(hoursLeft));
+        var renewed = _authority.Renew(TimeSpan.FromDays(900));
+        File.WriteAllText(_authority.AuthorityPath, isFirst ? old + renewed : renewed + old);
+
+        Assert.That(Read(own).NeededAuthority.NotAfter, Is.GreaterThan(_authority.Root.NotAfter));
+    }
+
+    [Test]
+    public void An_authority_between_root_and_node_is_needed_if_it_ends_first()
+    {
+        using var between = _authority.Below("between");
+
+        Assert.That(
+            Read(between.Issue("node1"), between.AuthorityPath).NeededAuthority.Subject, Is.EqualTo("CN=between"));
+    }
+
     private PeerCredentials Read((string Certificate, string Key) own, string? authority = null) =>
         PeerCredentials.Read(new PeerTlsFiles(own.Certificate, own.Key, authority ?? _authority.AuthorityPath));
 

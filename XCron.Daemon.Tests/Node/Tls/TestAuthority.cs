@@ -26,12 +26,26 @@ internal sealed class TestAuthority : IDisposable
 
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
 
-    public static TestAuthority Create(string directory, string name)
+    /// <param name="directory">For its files.</param>
+    /// <param name="name">The common name.</param>
+    /// <param name="until">How long from now it is valid; by default for two days.</param>
+    public static TestAuthority Create(string directory, string name, TimeSpan? until = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        return new TestAuthority(directory, name, request.CreateSelfSigned(Now.AddDays(-2), Now.AddDays(2)));
+        var root = request.CreateSelfSigned(Now.AddDays(-2), Now + (until ?? TimeSpan.FromDays(2)));
+        return new TestAuthority(directory, name, root);
+    }
+
+    /// <summary>Returns, as PEM, another root certificate with the same name and key.</summary>
+    public string Renew(TimeSpan until)
+    {
+        using var key = Root.GetECDsaPrivateKey()!;
+        var request = new CertificateRequest(Root.SubjectName, key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        using var renewed = request.CreateSelfSigned(Now.AddDays(-2), Now + until);
+        return renewed.ExportCertificatePem() + "\n";
     }
 
     /// <summary>An authority below this one; its file of certificates has this one's root after its own.</summary>

@@ -491,7 +491,7 @@ internal static class ApiCalls
             Binding = Pipeline.Get(
                 ListAlertsOperation.Parameters,
                 static scope => new ListAlertsOperation(
-                    scope.State, scope.Settings, scope.Parts.Sender, scope.Parts.Runs)),
+                    scope.State, scope.Settings, scope.Parts.Sender, scope.Parts.Runs, scope.Parts.Cluster)),
             Codes = [ApiCode.NoLeader],
         });
 

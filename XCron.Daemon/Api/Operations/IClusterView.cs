@@ -159,9 +159,17 @@ internal sealed record MemberFigures
     /// <summary>A notice about its history, or null.</summary>
     public Finding? HistoryTrouble { get; init; }
 
-    /// <summary>When each certificate that it presents ends, in Unix milliseconds, by its setting.</summary>
-    public IEnumerable<KeyValuePair<string, long>> Certificates { get; init; } = [];
+    /// <summary>How long its oldest unsent run has been due. A node before 0.10 does not say.</summary>
+    public long? OldestOverdueMs { get; init; }
+
+    public IReadOnlyList<MemberCertificate> Certificates { get; init; } = [];
 }
+
+/// <summary>A certificate that a member presents, or that of the authority on which it depends.</summary>
+/// <param name="Setting">The setting that names its file.</param>
+/// <param name="StartMs">When it became valid. A node before 0.10 does not say.</param>
+/// <param name="EndMs">When it expires.</param>
+internal sealed record MemberCertificate(string Setting, long? StartMs, long EndMs);
 
 /// <summary>
 /// The newest backup of an earlier cluster, which a member has found. That cluster was probably lost with its tasks.

@@ -61,7 +61,11 @@ internal sealed class AlertLoop
         _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
         _calendars = new(new CalendarDetector(tasks, self, options, time), tasks, replica, time);
         _memory = new(new MemoryDetector(tasks, self, () => figures.TaskMemoryLimitBytes), tasks, replica, time);
-        _problems = new(new FindingDetector(tasks, self, options, figures.FindProblems, time), tasks, replica, time);
+        var findings = new FindingDetector(tasks, self, options, figures.FindProblems, time)
+        {
+            SilentMembers = new(tasks, figures),
+        };
+        _problems = new(findings, tasks, replica, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat = new Heartbeat(options, tasks, replica, self, figures, send, time, logger);

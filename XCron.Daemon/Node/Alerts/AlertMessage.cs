@@ -146,8 +146,17 @@ internal sealed class AlertMessage
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
         _ when IsOver(incident) =>
             AlertMessages.OfEnd(incident.ToFinding(), incident.Detail == NodeDetector.Removed, _options.Zone),
-        _ => FindingMessages.Of(incident.ToFinding(), _options.Zone),
+        _ => FindingMessages.Of(FindingOf(incident), _options.Zone),
     };
+
+    /// <summary>An incident as it is now. The sender of a reminder does not know how late another node is.</summary>
+    public Finding FindingOf(Incident incident)
+    {
+        var found = incident.ToFinding();
+        if (incident.Kind == IncidentKind.RunsLate && IsReminder(incident))
+            return found with { Detail = null };
+        return _tasks is null ? found : EndingCalendars.Describe(found, _tasks, _nowMs);
+    }
 
     /// <summary>Whether the address has received this open incident before.</summary>
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _received;

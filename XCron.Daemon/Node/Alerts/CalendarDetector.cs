@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Text;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
@@ -8,7 +8,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Finds calendars that tasks use and whose dates run out soon. The owner of <see cref="Notifier.Shard"/> does this.
+/// Finds calendars that tasks use and whose dates run out soon, or have run out. The owner of
+/// <see cref="Notifier.Shard"/> does this.
 /// </summary>
 internal sealed class CalendarDetector(ITaskReader tasks, OwnerSession self, AlertOptions options, TimeProvider time)
     : IDetector
@@ -21,18 +22,50 @@ internal sealed class CalendarDetector(ITaskReader tasks, OwnerSession self, Ale
         if (tasks.Ownership.Of(Notifier.Shard) != self)
             yield break;
 
-        var soon = options.Zone.DateOf(time.GetUtcNow().ToUnixTimeMilliseconds()).AddDays(DaysAhead);
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var soon = options.Zone.DateOf(nowMs).AddDays(DaysAhead);
         var ending = tasks.Calendars.All
             .Where(calendar => calendar.LastDate <= soon && tasks.Calendars.CountTasks(calendar.Name) > 0)
             .ToDictionary(static calendar => (ulong)StoredCalendar.HashOf(Encoding.UTF8.GetBytes(calendar.Name)));
         var reported = from key in open.Keys where key.Kind == Kind select key.Subject;
         foreach (var subject in ending.Keys.Union(reported).Order())
         {
-            // If the last date has changed but is still near, the incident ends, and the next turn begins another one.
-            var last = ending.GetValueOrDefault(subject)?.LastDate?.ToString("O", CultureInfo.InvariantCulture);
-            yield return open.TryGetValue((Kind, subject), out var incident)
-                ? new(Kind, subject, Begins: false, Ends: incident.Detail != last)
-                : new(Kind, subject, Begins: true, Ends: false) { Name = ending[subject].Name, Detail = last! };
+            if (!ending.TryGetValue(subject, out var calendar))
+            {
+                yield return new(Kind, subject, Begins: false, Ends: true);
+                continue;
+            }
+
+            var last = calendar.LastDate!.Value;
+            yield return new(Kind, subject, Begins: true, Ends: false)
+            {
+                Name = calendar.Name,
+                Detail = EndingCalendars.DetailOf(last),
+                Replaces = open.TryGetValue((Kind, subject), out var incident) && IsOutdated(incident, last, nowMs),
+            };
         }
+    }
+
+    /// <summary>Whether the last date has changed but is still near, or has passed since the incident began.</summary>
+    private bool IsOutdated(Incident incident, DateOnly last, long nowMs)
+    {
+        // Before this rule, the end of the replaced incident would be an all-clear.
+        if (!tasks.Version.Has(Rule.FindingsAsIncidents))
+            return false;
+        if (incident.Detail != EndingCalendars.DetailOf(last))
+            return true;
+
+        return EndingCalendars.HasRunOut(tasks, incident.Name, last, nowMs)
+            && !EndingCalendars.HasRunOut(tasks, incident.Name, last, incident.BeganMs) && IsDelivered(incident);
+    }
+
+    /// <summary>
+    /// A message that still waits will say what is true when it is sent. Besides, the state would give the new incident
+    /// the old beginning, so it would be replaced again and again.
+    /// </summary>
+    private bool IsDelivered(Incident incident)
+    {
+        var addresses = tasks.Alerts.Addresses;
+        return addresses.Count == 0 || addresses.Any(address => address.Told >= incident.Opened);
     }
 }

@@ -44,6 +44,8 @@ internal sealed class FindingDetector(
     // By the number of each open incident: its lowest count since its last alert. A takeover starts the count anew.
     private Dictionary<long, long> _lowestCounts = [];
 
+    public required SilentMembers SilentMembers { get; init; }
+
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
         if (!tasks.Version.Has(Rule.FindingsAsIncidents))
@@ -130,6 +132,8 @@ internal sealed class FindingDetector(
         foreach (var incident in unmatched.Values)
         {
             var gone = incident.ToFinding();
+            if (SilentMembers.MayHide(gone))
+                continue;
             if (gone.EndsAfterADay() || Array.Exists(current, found => FindingSubjects.Includes(found, gone)))
                 yield return EndOf(incident) with { MustLast = RunsMustBeGone, IsQuiet = true };
             else if (gone.Kind != FindingKinds.Outage)

@@ -35,6 +35,12 @@ internal interface INodeFigures
     /// <summary>True while data is lost, and in a new cluster until it has checked for older backups.</summary>
     bool MayHaveLostData { get; }
 
+    /// <summary>Whether this node has noticed a possible outage that is not in the state yet.</summary>
+    bool MayReportOutage { get; }
+
+    /// <inheritdoc cref="Overview.UnsentRuns.Count"/>
+    (long Delayed, long Later) CountUnsent(long outageEndMs, TimeSpan lateAfter);
+
     /// <summary>How late an outage has made the runs that were claimed since the last call, after a start.</summary>
     long TakeLateAtStartMs();
 
@@ -59,6 +65,9 @@ internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeO
 
     /// <summary>Whether some node can call it. Then it is not down, even if it is silent.</summary>
     public bool IsReached { get; init; }
+
+    /// <summary>Whether this node has what the member says about itself, from its last call.</summary>
+    public bool HasAnswered { get; init; }
 
     /// <summary>Whether it says that it is getting the state from the leader.</summary>
     public bool IsLoading { get; init; }

@@ -35,7 +35,9 @@ internal sealed class NodeDetector(
     private const int OnTimeDivisor = 2;
 
     private readonly long _origin = time.GetTimestamp();
+    private readonly long _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private readonly LongestWait _longestWait = new();
+    private readonly OutageCatchUp _catchUp = new(tasks, options, figures, time);
     private Ownership _ownership = Ownership.Nobody;
     private Dictionary<NodeId, Silence> _silences = [];
 
@@ -44,6 +46,9 @@ internal sealed class NodeDetector(
 
     // The timestamp since which the settings of this node have differed from those of the others, or null.
     private long? _oddSince;
+
+    // How late runs were at the start of this process. It is kept until it is known whether an outage explains it.
+    private long _lateAtStartMs;
 
     /// <summary>Details are stored in English. <c>StoredErrors</c> translates them.</summary>
     public static string LateDetail(TimeSpan late) =>
@@ -147,17 +152,31 @@ internal sealed class NodeDetector(
         _ownership = ownership;
 
         var overdueMs = figures.OldestOverdueMs;
+        var waitMs = _longestWait.Measure(overdueMs, nowMs);
 
         // Right after a start, runs that an outage has made late can be sent before they are seen as overdue.
-        var atStartMs = figures.TakeLateAtStartMs();
-        var waitMs = _longestWait.Measure(overdueMs, nowMs);
+        _lateAtStartMs = Math.Max(_lateAtStartMs, figures.TakeLateAtStartMs());
+        if (figures.MayReportOutage)
+            return Of(own, IncidentKind.RunsLate, begins: false, ends: false, "");
+
+        var atStartMs = TakeUnreportedLateAtStartMs(nowMs);
 
         // The incident shows, and ends by, how overdue runs are. It begins by how long they have really waited, so that
         // the overdue run of a task that was just resumed sends no alert.
-        var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
-        var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;
-        var ends = late <= options.LateAfter / OnTimeDivisor;
-        return Of(own, IncidentKind.RunsLate, begins, ends, LateDetail(late));
+        var lateMs = Math.Max(overdueMs, atStartMs);
+        var lateAfterMs = options.LateAfter.TotalMilliseconds;
+        var hasWaited = waitMs > lateAfterMs && !_catchUp.Explains(nowMs - waitMs, nowMs);
+        var begins = hasWaited || atStartMs > lateAfterMs;
+        var detail = begins ? LateDetail(OutageCatchUp.OwnPartOf(lateMs, tasks, nowMs)) : "";
+        return Of(own, IncidentKind.RunsLate, begins, ends: lateMs <= lateAfterMs / OnTimeDivisor, detail);
+    }
+
+    /// <summary>0 if the runs that were late at the start were due in an outage that has its own alert.</summary>
+    private long TakeUnreportedLateAtStartMs(long nowMs)
+    {
+        var lateMs = _lateAtStartMs;
+        _lateAtStartMs = 0;
+        return lateMs > 0 && _startMs - lateMs > OutageCatchUp.FindEndMs(tasks, nowMs) ? lateMs : 0;
     }
 
     /// <summary>

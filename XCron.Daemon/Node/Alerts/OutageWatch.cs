@@ -39,8 +39,9 @@ internal sealed class OutageWatch(
     private long _indexBeforeAlive = -1;
     private bool _hasStopped;
 
-    // Only for the applier: the tasks when the log went on after a gap, until a sign of life ends that gap.
-    private FrozenTasks? _afterGap;
+    // Written by the applier: the tasks when the log went on after a gap, until a sign of life ends that gap.
+    // MayReport reads it.
+    private volatile FrozenTasks? _afterGap;
 
     // The applier puts a gap here, with the tasks as they were at its end. The turn takes it.
     private Gap? _gap;
@@ -51,10 +52,28 @@ internal sealed class OutageWatch(
     // Only for the turn: writes have failed for long enough, and the turn saw that last at this timestamp.
     private (Finding Outage, long Seen)? _failing;
 
+    // Written by the turn, read by MayReport: whether the turn has something that may become a report.
+    private volatile bool _isWorking;
+
     public required NodeId Self { get; init; }
 
     /// <summary>The time between two turns.</summary>
     public required TimeSpan Interval { get; init; }
+
+    /// <summary>
+    /// Whether a report may be on its way. An outage passes these fields in this order, and then reaches the state. So
+    /// ask this before you read the state. Thread-safe.
+    /// </summary>
+    public bool MayReport
+    {
+        get
+        {
+            // A single node does not renew again, so it would wait for ever.
+            var awaitsSignOfLife = _afterGap is not null && !cluster.IsAlone;
+            var hasFound = awaitsSignOfLife || Volatile.Read(ref _gap) is not null || _isWorking;
+            return hasFound && tasks.Version.Has(Rule.FindingsAsIncidents);
+        }
+    }
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -109,21 +128,29 @@ internal sealed class OutageWatch(
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync()
     {
-        if (settled.IsCompleted && Interlocked.Exchange(ref _gap, null) is { } gap)
+        if (settled.IsCompleted && Volatile.Read(ref _gap) is not null)
         {
+            _isWorking = true;
+            var gap = Interlocked.Exchange(ref _gap, null)!;
             using (gap.Tasks)
                 _unreported = Judge(gap) ?? _unreported;
         }
 
         WatchWrites();
-        if (_unreported is not { } outage || !tasks.Version.Has(Rule.FindingsAsIncidents))
-            return;
-        if (IsReported(outage)
-            || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied)
+        if (_unreported is { } outage && await TryReportAsync(outage))
             _unreported = null;
+        _isWorking = _unreported is not null || _failing is not null;
     }
 
     private static bool IsInLimitedQueue(TaskRecord task) => task.Queue is { Limits.AreNone: false };
+
+    private async Task<bool> TryReportAsync(Finding outage)
+    {
+        if (!tasks.Version.Has(Rule.FindingsAsIncidents))
+            return false;
+        return IsReported(outage)
+            || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied;
+    }
 
     /// <summary>False for an old renewal that this node applies while it catches up.</summary>
     private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;

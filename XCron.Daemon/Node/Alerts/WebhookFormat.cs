@@ -27,7 +27,7 @@ internal static class WebhookFormat
     private static void WriteIncident(Utf8JsonWriter json, Incident incident, AlertMessage message)
     {
         json.WriteStartObject();
-        var found = incident.ToFinding();
+        var found = message.FindingOf(incident);
         json.WriteString("kind"u8, found.Kind);
         json.WriteBoolean("over"u8, AlertMessage.IsOver(incident));
         if (incident.Dismissed)

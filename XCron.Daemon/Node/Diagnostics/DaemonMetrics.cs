@@ -73,13 +73,21 @@ internal sealed class DaemonMetrics : IDisposable
 
     /// <param name="secondsLeft">For each file of certificates, the name of its setting and the time until a
     /// certificate in it expires. The time is negative afterwards.</param>
-    public void ObserveCertificates(Func<IEnumerable<(string File, double Seconds)>> secondsLeft) =>
+    /// <param name="lifetimes">For the same files, how long that certificate is valid in all.</param>
+    public void ObserveCertificates(
+        Func<IEnumerable<(string File, double Seconds)>> secondsLeft,
+        Func<IEnumerable<(string File, double Seconds)>> lifetimes)
+    {
         _meter.CreateObservableGauge(
-            "xcron.certificate.expiry",
-            () => secondsLeft().Select(static each =>
-                new Measurement<double>(each.Seconds, new KeyValuePair<string, object?>("file", each.File))),
-            "s",
+            "xcron.certificate.expiry", () => secondsLeft().Select(ByFile), "s",
             "Time until a certificate in this file expires.");
+        _meter.CreateObservableGauge(
+            "xcron.certificate.lifetime", () => lifetimes().Select(ByFile), "s",
+            "For how long that certificate is valid in all.");
+
+        static Measurement<double> ByFile((string File, double Seconds) each) =>
+            new(each.Seconds, new KeyValuePair<string, object?>("file", each.File));
+    }
 
     /// <summary>Adds the machine's figures. Unknown figures are left out.</summary>
     public void ObserveMachine(Func<MachineFigures> figures)

@@ -25,11 +25,17 @@ internal sealed class LateNodes
     private readonly HashSet<uint> _fullHosts = [];
 
     public LateNodes(ITaskReader tasks, SlotLimits slots, long nowMs, long lateByMs)
+        : this(tasks, slots, nowMs, lateByMs, [.. IncidentsOf(tasks).Select(static incident => incident.Subject)])
+    {
+    }
+
+    /// <summary>For these nodes, whether or not they have that problem.</summary>
+    public LateNodes(ITaskReader tasks, SlotLimits slots, long nowMs, long lateByMs, HashSet<ulong> nodes)
     {
         _tasks = tasks;
         _nowMs = nowMs;
         _lateByMs = lateByMs;
-        _lateNodes = [.. IncidentsOf(tasks).Select(static incident => incident.Subject)];
+        _lateNodes = nodes;
         foreach (var ((_, host), claims) in ReadClaims())
         {
             // The oldest claims have the slots of the host, and the other claims wait.

@@ -94,7 +94,7 @@ internal static class StoredFindings
         FindingKinds.WritesRefused or FindingKinds.WritesFailing => found with { Name = null },
 
         // The count includes the runs of other teams.
-        FindingKinds.Outage => found with { Count = 0 },
+        FindingKinds.Outage => found with { Count = 0, More = true },
         _ => null,
     };
 

@@ -214,13 +214,31 @@ internal sealed class PrivateAuthority
     /// <param name="isServer">Whether the other side is the server of the connection.</param>
     public string? Objection(X509Certificate2 certificate, X509Certificate2Collection shown, bool isServer)
     {
-        using var chain = new X509Chain { ChainPolicy = CertificateChain.OfflinePolicy() };
-        var policy = chain.ChainPolicy;
-        policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        policy.CustomTrustStore.AddRange(_roots);
-        policy.ExtraStore.AddRange(_between);
-        policy.ExtraStore.AddRange(shown);
-        policy.ApplicationPolicy.Add(isServer ? ServerUse : ClientUse);
+        using var chain = NewChain(endingAfter: DateTime.MinValue);
+        chain.ChainPolicy.ExtraStore.AddRange(shown);
+        chain.ChainPolicy.ApplicationPolicy.Add(isServer ? ServerUse : ClientUse);
         return chain.Build(certificate) ? null : CertificateChain.Objection(chain, _trusted);
+    }
+
+    /// <summary>
+    /// Returns the certificate of this file after whose end the given one has no chain any more. Null if it has none
+    /// anyway. While an authority is replaced or renewed, the file also has certificates that may end unnoticed.
+    /// </summary>
+    public X509Certificate2? FindNeededBy(X509Certificate2 certificate) =>
+        Certificates.OrderByDescending(static one => one.NotAfter).FirstOrDefault(one =>
+        {
+            // Try the certificates that last at least as long as this one.
+            using var chain = NewChain(endingAfter: one.NotAfter.AddSeconds(-1));
+            chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+            return chain.Build(certificate);
+        });
+
+    private X509Chain NewChain(DateTime endingAfter)
+    {
+        var policy = CertificateChain.OfflinePolicy();
+        policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        policy.CustomTrustStore.AddRange(_roots.Where(root => root.NotAfter > endingAfter).ToArray());
+        policy.ExtraStore.AddRange(_between.Where(between => between.NotAfter > endingAfter).ToArray());
+        return new X509Chain { ChainPolicy = policy };
     }
 }

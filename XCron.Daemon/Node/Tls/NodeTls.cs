@@ -51,16 +51,24 @@ internal sealed class NodeTls : IDisposable
     public IEnumerable<(string Setting, double Seconds)> SecondsLeft() =>
         FirstToEnd().Select(each => (each.Setting, TimeLeft(each.Certificate).TotalSeconds));
 
-    /// <summary>
-    /// Returns when the certificates that this node presents expire. It leaves out the files of authorities, because
-    /// these can also contain expired certificates that nothing needs.
-    /// </summary>
-    public IEnumerable<(string Setting, long EndMs)> Presented() =>
+    /// <summary>Returns for how long those certificates are valid in all.</summary>
+    public IEnumerable<(string Setting, double Seconds)> Lifetimes() =>
         from each in FirstToEnd()
-        where each.Setting is not ("tls.peer_ca" or "callback.ca")
-        select (each.Setting, new DateTimeOffset(each.Certificate.NotAfter.ToUniversalTime()).ToUnixTimeMilliseconds());
+        select (each.Setting, (UnixMsOf(each.Certificate.NotAfter) - UnixMsOf(each.Certificate.NotBefore)) / 1000.0);
+
+    /// <summary>
+    /// Returns the certificates that this node presents, and that of the authority of the nodes. It leaves out
+    /// [callback] ca, because that file can also contain expired certificates that nothing needs.
+    /// </summary>
+    public IEnumerable<CertificateTerm> Needed() =>
+        from each in FirstToEnd()
+        where each.Setting != "callback.ca"
+        let certificate = each.Certificate
+        select new CertificateTerm(each.Setting, UnixMsOf(certificate.NotBefore), UnixMsOf(certificate.NotAfter));
 
     public void Dispose() => _watch.Dispose();
+
+    private static long UnixMsOf(DateTime time) => new DateTimeOffset(time.ToUniversalTime()).ToUnixTimeMilliseconds();
 
     private void CheckFiles()
     {

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Text.Errors;
 using static XCron.Daemon.Node.Tls.CertificateChain;
 
 namespace XCron.Daemon.Node.Tls;
@@ -34,7 +36,7 @@ internal sealed class PeerTls
     public IEnumerable<(string Setting, X509Certificate2 Certificate)> InUse =>
     [
         .. _credentials.Current.Own.Shown.Select(static each => ("tls.peer_cert", each)),
-        .. _credentials.Current.Authority.Certificates.Select(static each => ("tls.peer_ca", each)),
+        ("tls.peer_ca", _credentials.Current.NeededAuthority),
     ];
 
     /// <summary>Returns the options for a connection to a peer, with the current certificates.</summary>
@@ -71,15 +73,25 @@ internal sealed class PeerTls
             TlsTrace.CallerWithoutTls(_logger, HostOf(remote));
     }
 
+    /// <exception cref="AuthenticationException">Says why the connection fails. If this returned false, the error of
+    /// the link would only say that a callback has rejected a certificate.</exception>
     private bool AcceptsCalled(X509Certificate? certificate, X509Chain? chain)
     {
         if (certificate is not X509Certificate2 shown)
             return false;
 
-        var objection = _credentials.Current.Authority.Objection(shown, OthersSent(chain), isServer: true);
-        if (objection is not null && _throttle.MaySay($"called {shown.Thumbprint}"))
-            TlsTrace.CalledRefused(_logger, Printable(shown.Subject), Printable(shown.Issuer), objection);
-        return objection is null;
+        var (own, authority, _) = _credentials.Current;
+        if (authority.Objection(shown, OthersSent(chain), isServer: true) is { } objection)
+        {
+            if (_throttle.MaySay($"called {shown.Thumbprint}"))
+                TlsTrace.CalledRefused(_logger, Printable(shown.Subject), Printable(shown.Issuer), objection);
+            throw new AuthenticationException($"the target's certificate is not accepted: {objection}");
+        }
+
+        // The other node would close the connection without giving a reason.
+        if (own.Leaf.NotAfter.ToUniversalTime() < TimeProvider.System.GetUtcNow().UtcDateTime)
+            throw new AuthenticationException(RunErrors.OwnCertificateExpired.English);
+        return true;
     }
 
     private bool AcceptsCaller(EndPoint? remote, X509Certificate? certificate, X509Chain? chain)
@@ -110,7 +122,9 @@ internal sealed class PeerTls
 }
 
 /// <summary>This node's certificate, and the authority that its peers' certificates must have.</summary>
-internal sealed record PeerCredentials(KeyedCertificate Own, PrivateAuthority Authority)
+/// <param name="NeededAuthority">The certificate of the authority with whose end this node's ends too.</param>
+internal sealed record PeerCredentials(
+    KeyedCertificate Own, PrivateAuthority Authority, X509Certificate2 NeededAuthority)
 {
     /// <summary>Reads the files and checks the certificate in the same way as the peers do.</summary>
     /// <exception cref="CertificateFileException">A file is wrong, or peers would refuse this node.</exception>
@@ -120,6 +134,17 @@ internal sealed record PeerCredentials(KeyedCertificate Own, PrivateAuthority Au
         var text = PemFile.ReadText(files.Authority, TlsFile.Authority);
         var authority = new PrivateAuthority(
             PemFile.Certificates(text, TlsFile.Authority), "a root of [tls] peer_ca");
+        var needed = authority.FindNeededBy(own.Leaf);
+        if (needed?.NotAfter.ToUniversalTime() is { } end && end < TimeProvider.System.GetUtcNow().UtcDateTime)
+        {
+            throw new CertificateFileException(
+                TlsFile.Authority,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"must have a valid authority, but {Printable(needed.Subject)} expired at {end:u}. Renew it, or "
+                    + $"give all nodes a new authority and new certificates"));
+        }
+
         var objection = authority.Objection(own.Leaf, [], isServer: true)
             ?? authority.Objection(own.Leaf, [], isServer: false);
         if (objection is not null)
@@ -132,6 +157,6 @@ internal sealed record PeerCredentials(KeyedCertificate Own, PrivateAuthority Au
                     + $"{own.Leaf.NotAfter:u}, issued by {own.Leaf.Issuer})"));
         }
 
-        return new PeerCredentials(own, authority);
+        return new PeerCredentials(own, authority, needed ?? own.Leaf);
     }
 }

@@ -152,8 +152,15 @@ internal static class RunErrors
 
     public static readonly RunError HttpStatus = new("http", "HTTP *", "HTTP {0}");
 
+    // These two are about nodes, and no run has them.
+    public static readonly RunError OwnCertificateExpired = new("tls", "its own certificate has expired", "它自己的证书已过期");
+
+    public static readonly RunError StoppingTooLong =
+        new("other", "stopping takes longer than drain_timeout", "停止的时间已超过 drain_timeout");
+
     /// <summary>The entries that are not in the frozen list of patterns. They are tried after that list.</summary>
-    public static readonly RunError[] Added = [RetryAfterCut, BeforeRestore, HttpStatus];
+    public static readonly RunError[] Added =
+        [RetryAfterCut, BeforeRestore, HttpStatus, OwnCertificateExpired, StoppingTooLong];
 }
 
 /// <summary>One kind of stored error, in both languages.</summary>

@@ -11,13 +11,18 @@ internal sealed class ClusterFindingsTests
 {
     private const long DayMs = 86_400_000;
 
-    [TestCase(15, 0, 0)]
-    [TestCase(13, 3, 0)]
-    [TestCase(2, 0, 3)]
-    [TestCase(-1, 0, 3)]
-    public void Certificates_are_notices_and_then_one_problem(int daysLeft, int notices, int problems)
+    [TestCase(365, 15, 0, 0)]
+    [TestCase(365, 14, 0, 3)]
+    [TestCase(365, -1, 0, 3)]
+    [TestCase(28, 8, 3, 0)]
+    [TestCase(28, 7, 0, 3)]
+    [TestCase(6, 4, 3, 0)]
+    [TestCase(6, 3, 0, 3)]
+    public void Certificates_are_one_problem_for_their_last_quarter_between_3_and_14_days(
+        int lifeDays, int daysLeft, int notices, int problems)
     {
-        var cluster = ClusterOf(member => member with { Certificates = [new("tls.peer_cert", daysLeft * DayMs)] });
+        var certificate = new MemberCertificate("tls.peer_cert", (daysLeft - lifeDays) * DayMs, daysLeft * DayMs);
+        var cluster = ClusterOf(member => member with { Certificates = [certificate] });
 
         var found = ClusterFindings.OfCertificates(cluster, nowMs: 0);
 
@@ -26,6 +31,18 @@ internal sealed class ClusterFindingsTests
         Assert.That(found.Problems.Select(static one => one.Expired), Is.All.EqualTo(daysLeft < 0));
         Assert.That(
             Causes.Link([.. found.Problems]).Count(static one => one.CausedBy is null), Is.EqualTo(problems / 3));
+    }
+
+    [TestCase(13, ExpectedResult = 0)]
+    [TestCase(3, ExpectedResult = 3)]
+    public int Beside_a_member_that_reports_no_starts_certificates_are_problems_for_3_days(int daysLeft)
+    {
+        var cluster = ClusterOf(member => member with
+        {
+            Certificates = [new("tls.peer_cert", member.Host == "2" ? null : -365 * DayMs, daysLeft * DayMs)],
+        });
+
+        return ClusterFindings.OfCertificates(cluster, nowMs: 0).Problems.Count;
     }
 
     [TestCase("", false)]

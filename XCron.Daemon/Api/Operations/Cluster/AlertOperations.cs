@@ -20,7 +20,7 @@ namespace XCron.Daemon.Api.Operations.Cluster;
 
 /// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
 internal sealed class ListAlertsOperation(
-    StateAccess state, ApiSettings settings, TestSender sender, IRecentRuns recentRuns)
+    StateAccess state, ApiSettings settings, TestSender sender, IRecentRuns recentRuns, IClusterView clusterView)
     : IQueryOperation<ReadConsistency, AlertListResponse>
 {
     /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
@@ -43,6 +43,7 @@ internal sealed class ListAlertsOperation(
         var open = alerts.Incidents.Where(static one => one.Closed == 0 && !one.IsShare()).Reverse().ToArray();
         var targets = sender.AlertTargets();
         var families = FamilyNews.Of(open, state.Tasks);
+        var cluster = clusterView.Read();
         return new AlertListResponse
         {
             Addresses = targets.Select(static target => target.Name),
@@ -51,19 +52,20 @@ internal sealed class ListAlertsOperation(
             // settlement that is not done, or a node that is gone.
             Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MaxIncidents)
                 .OrderByDescending(static incident => incident.Opened)
-                .Select(one => IncidentOf(one, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
+                .Select(one =>
+                    IncidentOf(one, cluster, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
             More = Math.Max(0, open.Length - MaxIncidents),
             HeldBack = FindHeldBack(state, settings, recentRuns),
             Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };
     }
 
-    private IncidentResponse IncidentOf(Incident incident, Language language)
+    private IncidentResponse IncidentOf(Incident incident, ClusterFigures cluster, Language language)
     {
         var task = new TaskId((long)incident.Subject);
         var isOfTask = incident.IsOfTask();
         var record = isOfTask ? state.Tasks.Find(task) : null;
-        var found = incident.ToFinding();
+        var found = PresentFindings.Of(incident, state, cluster);
         var debts = incident.Kind == IncidentKind.RunsOutstanding && record is not null
             ? DebtCauses.Describe(record, state.Tasks.Order.CauseOf, state.Tasks.ZoneOf(record) ?? Zone.Utc)
             : null;

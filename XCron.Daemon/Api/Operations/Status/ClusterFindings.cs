@@ -6,8 +6,9 @@ namespace XCron.Daemon.Api.Operations.Status;
 /// <summary>The problems and notices of status that follow from what the members say about themselves.</summary>
 internal static class ClusterFindings
 {
-    private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(14);
-    private static readonly TimeSpan CertificateProblem = TimeSpan.FromDays(3);
+    // For how long before its end a certificate is a problem, at least and at most.
+    private const long MinProblemMs = 3 * TimeSpan.MillisecondsPerDay;
+    private const long MaxProblemMs = 14 * TimeSpan.MillisecondsPerDay;
 
     /// <summary>Whether tasks are lost, and whether new ones are refused.</summary>
     public static IEnumerable<Finding> OfData(ClusterFigures cluster)
@@ -73,23 +74,39 @@ internal static class ClusterFindings
     }
 
     /// <summary>
-    /// Finds the certificates that end soon. They are a notice at first, and a problem in their last days.
+    /// Finds the certificates that end within 14 days. One with a short life is often renewed only then, so it is a
+    /// notice until its last quarter.
     /// </summary>
     /// <param name="cluster">Null for a key that may not see the members.</param>
     public static SortedFindings OfCertificates(ClusterFigures? cluster, long nowMs) => SortedFindings.Of(
         from member in cluster?.Members ?? []
         from certificate in member.Certificates
-        let remainingMs = certificate.Value - nowMs
-        where remainingMs <= CertificateNotice.TotalMilliseconds
-        orderby certificate.Value
-        select (IsProblem: remainingMs <= CertificateProblem.TotalMilliseconds, Found: new Finding
+        let remainingMs = certificate.EndMs - nowMs
+        where remainingMs <= MaxProblemMs
+        orderby certificate.EndMs
+        select (IsProblem: remainingMs <= ProblemMsOf(certificate, cluster!), Found: new Finding
         {
             Kind = FindingKinds.CertificateExpiring,
             Name = member.Host,
-            Detail = certificate.Key,
-            Until = new Moment(certificate.Value),
-            Expired = certificate.Value <= nowMs,
+            Detail = certificate.Setting,
+            Until = new Moment(certificate.EndMs),
+            Expired = certificate.EndMs <= nowMs,
         }));
+
+    /// <summary>
+    /// For how long before its end a certificate is a problem. A member before 0.10 reports no starts, and knows only
+    /// the three days. If it took over an earlier alert, it would end that with an all-clear.
+    /// </summary>
+    private static long ProblemMsOf(MemberCertificate certificate, ClusterFigures cluster)
+    {
+        var hasOlderMember =
+            cluster.Members.SelectMany(static member => member.Certificates).Any(static one => one.StartMs is null);
+        if (hasOlderMember)
+            return MinProblemMs;
+
+        var quarterMs = (certificate.EndMs - certificate.StartMs!.Value) / 4;
+        return Math.Clamp(quarterMs, MinProblemMs, MaxProblemMs);
+    }
 
     /// <summary>A write needs room on the leader and on a majority of the voters. Null if it has that room.</summary>
     private static MemberFigures? FindDiskThatStopsWrites(ClusterFigures cluster)

@@ -89,11 +89,13 @@ internal sealed class StatusOperation(
 
     /// <summary>
     /// The problems of the cluster that no incident of a node reports yet. A silent node already has an alert
-    /// (member_gone), which also explains why it is not ready, has broken links or cannot write.
+    /// (member_gone), which also explains why it is not ready, has broken links or cannot write. A node that stops in
+    /// order gets that alert too, if it stays down, and needs none before.
     /// </summary>
     private IEnumerable<Finding> FindOfClusterForAlerts(ClusterFigures cluster)
     {
-        Finding[] incidents = [.. state.Tasks.OpenIncidents.Where(Incidents.IsOfNode).Select(ProblemOf)];
+        Finding[] incidents =
+            [.. state.Tasks.OpenIncidents.Where(Incidents.IsOfNode).Select(one => ProblemOf(one, cluster))];
         var silent = incidents.Where(static one => one.Kind == FindingKinds.MemberGone)
             .Select(static one => one.Name).ToHashSet();
 
@@ -105,7 +107,8 @@ internal sealed class StatusOperation(
             where found.Kind != FindingKinds.NodeDown && !Array.Exists(incidents, one => one.Kind == found.Kind)
             let isExplained = found.Kind is FindingKinds.NodeNotReady or FindingKinds.LinkBroken
                 && (silent.Contains(found.Name) || silent.Contains(found.Peer))
-            select isExplained ? found with { CausedBy = FindingKinds.MemberGone } : found;
+            let isStopping = found is { Kind: FindingKinds.NodeNotReady, Detail: Findings.Stopping }
+            select isExplained || isStopping ? found with { CausedBy = FindingKinds.MemberGone } : found;
         var writers = cluster.Members.Where(member => !silent.Contains(member.Host));
         return [.. Causes.Link([.. FindOfCluster(cluster, writers)]), .. ofNodes, .. FindUndeliverable()];
     }
@@ -151,7 +154,7 @@ internal sealed class StatusOperation(
                 .. FindOfCluster(cluster, cluster.Members), .. FindMissingKeys(cluster), .. OfNodes(cluster),
                 .. FindUndeliverable(),
             ],
-            state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
+            from one in state.Tasks.OpenIncidents where one.Kind != IncidentKind.Finding select ProblemOf(one, cluster),
             [.. ofTasks, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone]);
         return Causes.Shorten(Causes.Link(all));
     }
@@ -160,9 +163,10 @@ internal sealed class StatusOperation(
     /// Gives the incident member_gone the detail that its node is not down. That is right wherever it is shown, because
     /// for a node that is down, <see cref="Findings.Join"/> drops the incident in favour of node_down.
     /// </summary>
-    private static Finding ProblemOf(Incident incident) => incident is { Kind: IncidentKind.MemberGone, Detail: "" }
-        ? incident.ToFinding() with { Detail = Findings.NotDown }
-        : incident.ToFinding();
+    private Finding ProblemOf(Incident incident, ClusterFigures cluster) =>
+        incident is { Kind: IncidentKind.MemberGone, Detail: "" }
+            ? incident.ToFinding() with { Detail = Findings.NotDown }
+            : PresentFindings.Of(incident, state, cluster);
 
     /// <summary>Failing writes are reported only for the members in <paramref name="writers"/>.</summary>
     private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster, IEnumerable<MemberFigures> writers)
