@@ -1,5 +1,4 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Overview;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 

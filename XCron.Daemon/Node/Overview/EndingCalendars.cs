@@ -2,7 +2,6 @@ using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 

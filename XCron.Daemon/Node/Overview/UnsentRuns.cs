@@ -1,5 +1,4 @@
 using XCron.Daemon.Node.Firing;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;
