@@ -97,7 +97,7 @@ internal sealed record Finding
         + "the last failed task was removed, a pause ends, or a backlog is expected to end.")]
     public Moment? Until { get; init; }
 
-    [Description("For certificate_expiring: whether until has passed.")]
+    [Description("For certificate_expiring: whether until has passed. For calendar_ending: whether it has run out.")]
     public bool Expired { get; init; }
 
     [Description("How many tasks, times or runs it is about.")]
@@ -131,6 +131,9 @@ internal sealed record Finding
     /// For kinds that a pause suspends: all runs that are not done and not paused, even if Count leaves some out.
     /// </summary>
     internal long? ActiveCount { get; init; }
+
+    /// <summary>For calendar_ending: whether it has no weekdays, so that its tasks stop. Null if unknown.</summary>
+    internal bool? StopsTasks { get; init; }
 }
 
 /// <summary>What to do about a problem.</summary>
@@ -359,7 +362,7 @@ internal static class FindingKinds
     /// <summary>With the first task of each chain, and count.</summary>
     public const string AheadOfClock = "ahead_of_clock";
 
-    /// <summary>With name, the setting as detail, until and expired. A notice at first.</summary>
+    /// <summary>With name, the setting as detail, until and expired. A problem or a notice.</summary>
     public const string CertificateExpiring = "certificate_expiring";
 
     /// <summary>With disk or memory as detail, and for a disk with name.</summary>

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Overview;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
@@ -27,7 +26,7 @@ internal static class WebhookFormat
     private static void WriteIncident(Utf8JsonWriter json, Incident incident, AlertMessage message)
     {
         json.WriteStartObject();
-        var found = incident.ToFinding();
+        var found = message.FindingOf(incident);
         json.WriteString("kind"u8, found.Kind);
         json.WriteBoolean("over"u8, AlertMessage.IsOver(incident));
         if (incident.Dismissed)
