@@ -153,12 +153,9 @@ internal sealed class BacklogStatusTests
         FailUntil(5);
         Create(800, $""" {InQueue} "deadline":300, """);
 
-        GoOnTo(145);
-        var beforeHalf = Alerts();
-        GoOnTo(175);
+        GoOnTo(290);
 
-        Assert.That(beforeHalf, Is.EqualTo("queue_backlog"));
-        Assert.That(Alerts(), Does.Contain("runs_retrying"), "half of their own deadline has passed");
+        Assert.That(Alerts(), Is.EqualTo("queue_backlog"), "in a queue, only the forecast speaks of deadlines");
     }
 
     [Test]
@@ -174,13 +171,16 @@ internal sealed class BacklogStatusTests
         Assert.That(Alerts(), Does.Contain("runs_retrying"));
     }
 
+    // Retries with fewer failures go first, so its third failure comes near the end of the backlog.
     [Test]
-    public void A_price_that_keeps_failing_is_told_while_other_retries_succeed()
+    public void A_price_that_keeps_failing_is_told_after_its_third_failure()
     {
         _cluster.World.Target.Shop = call => call.Story == 1 || call.StartMs < _dueMs + 5000 ? (502, 100) : (200, 2000);
         Create(300, InQueue);
 
-        GoOnTo(200);
+        var calls = _cluster.History.Calls;
+        _cluster.GoOnUntil(() => calls.Exists(static call => call is { Story: 1, Attempt: 3 }), 400_000);
+        _cluster.GoOn(20_000);
 
         Assert.That(Alerts(), Does.StartWith("runs_retrying"));
     }

@@ -98,8 +98,8 @@ internal static class FamilyMessages
         if (found.CatchingUp)
         {
             return message.Advise(
-                NextActions.Wait, "The service works now, and xcron is catching up.", "服务现已正常，xcron 正在追赶进度。",
-                Command);
+                NextActions.Wait, "Most calls to that service succeed now, and xcron keeps trying these runs.",
+                "对该服务的调用现在多数成功，xcron 会继续尝试这些执行。", Command);
         }
 
         Wording next = found.Sparing && !found.ServiceWorks
@@ -244,8 +244,8 @@ internal static class FamilyMessages
             .Advise(
                 NextActions.Inspect,
                 "This counts as a success, but may have ended the work. Check that the service has finished it. Then "
-                    + "raise the timeout, or make the task a long job.",
-                "这仍算成功，但工作可能因此中断。请确认服务已经做完，然后调高 timeout，或改用长任务。",
+                    + "raise the timeout, or make the task a long job. If you repeat the run, its success ends this.",
+                "这仍算成功，但工作可能因此中断。请确认服务已经做完，然后调高 timeout，或改用长任务。重做那次执行并成功后，此问题即结束。",
                 LookAt(found, "completed"));
     }
 

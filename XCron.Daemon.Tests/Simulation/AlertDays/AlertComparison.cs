@@ -37,7 +37,9 @@ internal sealed record SentAlert(
             day.Plan.Seed, alert.Team, alert.Kind, SubjectOf(alert, day), alert.AtMs, day.EndOf(alert),
             IsAboutLoss(alert, day), alert.Text));
 
-    private static string SubjectOf(AlertNews alert, DayRecord day) => day.GroupOf(alert)?.Prefix ?? alert.Name;
+    /// <summary>Late runs and an outage are about the same work: that of all tasks.</summary>
+    private static string SubjectOf(AlertNews alert, DayRecord day) =>
+        alert.Kind is "runs_late" or "outage" ? "xcron" : day.GroupOf(alert)?.Prefix ?? alert.Name;
 
     /// <summary>
     /// An alert tells of a loss, or warns of runs that are lost later. An alert about a node concerns all tasks. A run

@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -31,6 +31,7 @@ internal static class VisibleQueues
                 .Select(static queue => new TaskQueue(queue.Name, queue.Number) { Limits = queue.Limits }),
         ];
         var named = queues.ToDictionary(static queue => queue.Name, StringComparer.Ordinal);
+        var nowMs = state.NowMs;
         using var scan = new TaskScan(state.Tasks);
         while (queues.Length > 0 && scan.MoveNext())
         {
@@ -38,7 +39,7 @@ internal static class VisibleQueues
             if (!named.TryGetValue(Encoding.UTF8.GetString(task.Definition.Queue), out var queue))
                 continue;
             queue.Count(before: null, after: task.ToRecord(queue));
-            if (TaskStates.Of(task, state.Time) == TaskStates.Waiting)
+            if (WaitingRun.Find(task, state.Tasks, nowMs) is not null)
                 queue.Waiting++;
         }
 

@@ -33,7 +33,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     private readonly Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> _groups = [];
     private readonly Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> _retryGroups = [];
 
-    // All runs that wait. Unlike Count, this includes the runs that are not wanted.
+    // All runs that need a turn. Unlike Count, this includes those that are not wanted, and retries that are not due.
     private long _waiting;
     private bool _hasRetryAtFailingService;
 
@@ -62,7 +62,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     public bool IsFirstAttemptLate { get; private set; }
 
     /// <summary>
-    /// Whether the queue has due runs that can still miss their deadline, but that the forecast does not see. They are
+    /// Whether the queue has runs that can still miss their deadline, but do not wait for a turn now. They are due but
     /// paused, or wait for the time of their retry.
     /// </summary>
     public bool HasSuspendedRuns { get; set; }
@@ -75,8 +75,14 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// Whether the rate is good enough for a warning. The first long jobs may be slower than the others. But if they
     /// hang until a run has used half of its time, somebody must be told.
     /// </summary>
-    public bool IsRateTrusted => _rate is { } rate
-        && (rate.HasEnoughEnds || ReachesItsRate || _groups.Keys.Any(static group => group.AgeMs >= group.LeftMs));
+    public bool IsRateTrusted => _rate is { } rate && (rate.HasEnoughEnds || ReachesItsRate || IsHalfOver);
+
+    /// <summary>
+    /// Whether runs will miss their deadline even at the full max_per_second, and half of their time is gone, as after
+    /// a long pause. That needs no measurement, and a warning that waited for one could come too late.
+    /// </summary>
+    public bool IsHopeless =>
+        Limits is { MaxPerSecond: > 0, IsPaused: false } && IsHalfOver && CountAtRisk(Limits.MaxPerSecond).All > 0;
 
     /// <summary>When all runs that wait now will have started. Null if that is not known.</summary>
     public long? EndMs
@@ -89,11 +95,13 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     }
 
     /// <summary>Whether the slots are mostly spent on attempts that fail, and runs_retrying will say so.</summary>
-    public bool IsServiceFailing => _hasRetryAtFailingService && _rate is { IsTroubled: true };
+    public bool IsServiceFailing => _hasRetryAtFailingService && _rate is { IsTroubled: true } && !IsHopeless;
 
-    /// <summary>Whether <see cref="IsServiceFailing"/> was true within late_after, so that the rate may be too low.
+    /// <summary>
+    /// Whether runs_retrying explains why the rate is low. After an outage that has an alert, that holds for
+    /// late_after.
     /// </summary>
-    public bool WasServiceFailing { get; set; }
+    public bool IsExplainedByService { get; set; }
 
     /// <summary>Whether the forecast has said for long enough that runs will miss their deadline.</summary>
     public bool IsRunningOut { get; set; }
@@ -104,11 +112,14 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// </summary>
     public bool HasLasted { get; set; }
 
+    private bool IsHalfOver => _groups.Keys.Any(static group => group.AgeMs >= group.LeftMs);
+
+    /// <summary>Adds a due run, or a retry. One that is not due yet needs a turn too, but does not wait.</summary>
     public void Add(in TaskFrame task, in WaitingRun run, bool isWanted, bool isAtFailingService)
     {
         _waiting++;
         var groups = run.UsesBudget ? _retryGroups : _groups;
-        var ageMs = run.UsesBudget ? 0 : RoundDuration(nowMs - run.SinceMs);
+        var ageMs = run.UsesBudget ? 0 : RoundDuration(Math.Max(0, nowMs - run.SinceMs));
         var leftMs = RoundDuration(Math.Max(0, run.DeadlineMs - nowMs));
         ref var group = ref CollectionsMarshal.GetValueRefOrAddDefault(groups, (ageMs, leftMs), out _);
         group.All++;
@@ -116,6 +127,10 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
             return;
 
         group.Wanted++;
+        HasDeadlines |= run.DeadlineMs != long.MaxValue;
+        if (run.SinceMs > nowMs)
+            return;
+
         Count++;
         OldestMs = Math.Min(OldestMs, run.SinceMs);
         var sinceMs = Math.Max(run.SinceMs, progress.ResumedMs);
@@ -123,7 +138,6 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
         SinceMs = Math.Min(SinceMs, sinceMs);
         IsLate |= isLate && !isAtFailingService;
         IsFirstAttemptLate |= isLate && !(run.IsRetry && task.Definition.Type == TaskType.OneShot);
-        HasDeadlines |= run.DeadlineMs != long.MaxValue;
         if (_tasks.Count == Findings.MaxOfKind)
             return;
         _tasks.Add(FoundTasks.Of(task.Id, task.Definition));
@@ -140,9 +154,13 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// </summary>
     public (long All, long Wanted)? CountAtRisk()
     {
-        if (PerSecond is not { } perSecond)
-            return null;
+        if (_waiting == 0)
+            return (0, 0);
+        return PerSecond is { } perSecond ? CountAtRisk(perSecond) : null;
+    }
 
+    private (long All, long Wanted) CountAtRisk(double perSecond)
+    {
         var retries = _retryGroups.Values.Sum(static runs => runs.All);
         var ofOthers = CountAtRisk(_groups, perSecond, share: 1 - ShareOfRetries, rivals: retries);
         var ofRetries = CountAtRisk(_retryGroups, perSecond, share: ShareOfRetries, rivals: _waiting - retries);

@@ -25,7 +25,8 @@ internal sealed class QueueBacklogs
     // The verdict on each queue with a backlog. It needs no lock, because only searches use it, one at a time.
     private Dictionary<string, Verdict> _verdicts = [];
 
-    // The timestamp at which each search last found the service of a queue failing. Only searches use it too.
+    // The timestamp at which each search last found the service of a queue failing, with an alert about it. Only
+    // searches use it too.
     private readonly Dictionary<(string Queue, BacklogQuery Query), long> _seenFailing = [];
 
     public QueueBacklogs(ITaskReader tasks, ServiceWatch services, TimeProvider time)
@@ -98,7 +99,7 @@ internal sealed class QueueBacklogs
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var alerts = _tasks.Queues.All.Any() ? _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog).ToList() : [];
         var backlogs = _tasks.Queues.All
-            .Where(queue => queue.Waiting > 0 || alerts.Exists(alert => alert.Name == queue.Name))
+            .Where(queue => queue.Waiting > 0 || HasBadForecast(queue) || alerts.Exists(one => one.Name == queue.Name))
             .Select(queue => new QueueBacklog(queue, ProgressOf(queue), nowMs, lateByMs))
             .ToDictionary(static backlog => backlog.Name);
         if (backlogs.Count > 0)
@@ -109,6 +110,10 @@ internal sealed class QueueBacklogs
         var wanted = backlogs.Values.Where(one => one.Count > 0 || (query.AlsoSuspended && one.HasSuspendedRuns));
         return [.. wanted.OrderBy(static one => one.Name, StringComparer.Ordinal)];
     }
+
+    /// <summary>Nothing waits for a moment when all runs have just failed. That must not end a bad forecast.</summary>
+    private bool HasBadForecast(TaskQueue queue) =>
+        _verdicts.GetValueOrDefault(queue.Name) is { IsRunningOut: true } or { DiffersSince: not null };
 
     private void ReadTasks(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query, long nowMs)
     {
@@ -131,16 +136,20 @@ internal sealed class QueueBacklogs
             if (isAtFailingService)
                 backlog.NoteFailingService();
 
-            if (WaitingRun.Find(task, _tasks, nowMs) is { } run)
+            var next = WaitingRun.FindNext(task, _tasks);
+            var isWaiting = next?.SinceMs <= nowMs;
+            if (next is { } run && (isWaiting || run.UsesBudget))
                 backlog.Add(task, run, isWanted, isAtFailingService);
-            else if (unsent is { Deadline: { LengthMs: not 0 } deadline } && unsent.Value.SinceMs <= nowMs)
-                backlog.HasSuspendedRuns |= (isPaused || isRetrying) && !deadline.IsOverAt(nowMs);
+
+            var hasTimeLeft = unsent is { Deadline: { LengthMs: not 0 } deadline } && !deadline.IsOverAt(nowMs);
+            var isSuspended = isPaused ? unsent?.SinceMs <= nowMs : isRetrying && !isWaiting;
+            backlog.HasSuspendedRuns |= hasTimeLeft && isSuspended;
         }
     }
 
     /// <summary>
-    /// Sets <see cref="QueueBacklog.WasServiceFailing"/>. Each query has its own answer, because the failing service of
-    /// one team does not explain to another team why its runs will be late.
+    /// Sets <see cref="QueueBacklog.IsExplainedByService"/>. Each query has its own answer, because the failing service
+    /// of one team does not explain to another team why its runs will be late.
     /// </summary>
     private void NoteFailingServices(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query)
     {
@@ -152,9 +161,9 @@ internal sealed class QueueBacklogs
 
         foreach (var (name, backlog) in backlogs)
         {
-            if (backlog.IsServiceFailing)
+            if (backlog.IsServiceFailing && _tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).Any())
                 _seenFailing[(name, query)] = _time.GetTimestamp();
-            backlog.WasServiceFailing = _seenFailing.ContainsKey((name, query));
+            backlog.IsExplainedByService = backlog.IsServiceFailing || _seenFailing.ContainsKey((name, query));
         }
     }
 
@@ -172,7 +181,8 @@ internal sealed class QueueBacklogs
         var atRisk = backlog.CountAtRisk();
         var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
         var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
-        var mayChange = _time.GetElapsedTime(differsSince) >= lateAfter && (backlog.IsRateTrusted || !isAtRisk);
+        var hasHeld = _time.GetElapsedTime(differsSince) >= lateAfter;
+        var mayChange = isAtRisk ? (hasHeld && backlog.IsRateTrusted) || backlog.IsHopeless : hasHeld;
         var followsForecast = isAtRisk == verdict.IsRunningOut || mayChange;
         verdict = followsForecast
             ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }

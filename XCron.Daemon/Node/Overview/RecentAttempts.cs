@@ -16,9 +16,6 @@ internal readonly record struct ServiceHealth
     /// hide a service that fails nine calls of ten.
     /// </summary>
     public bool KeepsFailing { get; init; }
-
-    /// <summary>Whether these are the attempts of the whole host, because the endpoint has had too few.</summary>
-    public bool IsOfHost { get; init; }
 }
 
 /// <summary>
@@ -39,6 +36,7 @@ internal sealed class RecentAttempts
 
     // The first tasks that have failed since the last success.
     private readonly List<TaskId> _failedInARow = [];
+    private bool _hasSucceeded;
 
     /// <summary>When the attempt ended that was noted last.</summary>
     public long LastEndMs { get; private set; }
@@ -46,12 +44,16 @@ internal sealed class RecentAttempts
     /// <summary>Whether several tasks have failed since the last success, as in a deployment.</summary>
     public bool IsInTrouble => _failedInARow.Count == TasksOfTrouble;
 
+    /// <summary>Whether all attempts are failures of one task, which leaves nothing to compare it with.</summary>
+    public bool IsOfOneTask => !_hasSucceeded && _failedInARow.Count == 1;
+
     /// <returns>The tasks that have failed alone since the previous success, while the service was up.</returns>
     public TaskId[] NoteSuccess(long endMs, long quarterMs)
     {
         QuarterAt(endMs, quarterMs).Successes++;
         TaskId[] failedAlone = IsInTrouble || _failedInARow.Count == 0 ? [] : [.. _failedInARow];
         _failedInARow.Clear();
+        _hasSucceeded = true;
         return failedAlone;
     }
 

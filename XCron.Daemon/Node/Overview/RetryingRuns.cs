@@ -73,7 +73,7 @@ internal sealed class RetryingRuns(
         var hasJustFailed = run.LastAttempt is { } last && last.StartMs == unsent.SinceMs && !HasLasted(last.EndMs);
         if (!HasLasted(unsent.SinceMs) || hasJustFailed)
             return false;
-        if (!service.Works || FailsByItself(unsent, service, notes))
+        if (!service.Works || FailsByItself(unsent, notes))
             return true;
 
         // In a queue, the forecast knows whether a run will make its deadline.
@@ -81,14 +81,11 @@ internal sealed class RetryingRuns(
         return unsent.RetryTime.IsHalfOverAt(nowMs) || (isOutsideQueue && unsent.Deadline.IsHalfOverAt(nowMs));
     }
 
-    /// <summary>
-    /// Whether the run keeps failing although its service works, as an order that breaks the job does. If only other
-    /// endpoints of the host show that it works, any three failures count.
-    /// </summary>
-    private bool FailsByItself(UnsentRun unsent, ServiceHealth service, RetryNotes notes) =>
+    /// <summary>Whether the run keeps failing while others succeed, as an order that breaks the job does.</summary>
+    private bool FailsByItself(UnsentRun unsent, RetryNotes notes) =>
         unsent.Run is { Failures: >= FailuresOfBadItem, LastAttempt: { } last }
         && last.EndMs - unsent.SinceMs >= _lateAfterMs
-        && (notes.FailuresAlone >= FailuresAloneOfBadItem || service.IsOfHost);
+        && notes is { FailuresAlone: >= FailuresAloneOfBadItem, WasLastAlone: true };
 
     /// <summary>
     /// During an upgrade, a member with 0.7 can hold back even the first attempts to an endpoint, and does not report

@@ -146,9 +146,9 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
         lock (_lock)
         {
             var own = _endpoints.GetValueOrDefault(endpoint)?.Read(nowMs, spanMs, quarterMs) ?? default;
-            if (own.Works || own.Attempts >= EnoughAttempts || !_hosts.TryGetValue(host, out var ofHost))
+            if (own.Works || own.Attempts >= EnoughAttempts)
                 return own;
-            return ofHost.Read(nowMs, spanMs, quarterMs) with { IsOfHost = true };
+            return _hosts.GetValueOrDefault(host)?.Read(nowMs, spanMs, quarterMs) ?? own;
         }
     }
 
@@ -191,25 +191,27 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
             var host = FindOrAdd(_hosts, hostHash);
             if (isSuccess)
             {
-                host?.NoteSuccess(endMs, quarterMs);
-                CountFailuresAlone(endpoint?.NoteSuccess(endMs, quarterMs) ?? []);
+                CountFailuresAlone(host?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: true);
+                CountFailuresAlone(endpoint?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: false);
                 return;
             }
 
             host?.NoteFailure(task.Id, endMs, quarterMs);
             endpoint?.NoteFailure(task.Id, endMs, quarterMs);
-            if (endpoint is { IsInTrouble: false } && _notes.Count < MaxNotes)
-                _notes.TryAdd(task.Id, default);
+            var isComparedWithHost = endpoint is null or { IsOfOneTask: true };
+            var mayBeAlone = (isComparedWithHost ? host : endpoint) is { IsInTrouble: false };
+            if (_notes.TryGetValue(task.Id, out var notes) || (mayBeAlone && _notes.Count < MaxNotes))
+                _notes[task.Id] = notes with { WasLastAlone = false, IsComparedWithHost = isComparedWithHost };
         }
     }
 
     /// <summary>A task without notes has ended since it failed. The caller holds the lock.</summary>
-    private void CountFailuresAlone(TaskId[] tasks)
+    private void CountFailuresAlone(TaskId[] tasks, bool isAtHost)
     {
         foreach (var task in tasks)
         {
-            if (_notes.TryGetValue(task, out var notes))
-                _notes[task] = notes with { FailuresAlone = notes.FailuresAlone + 1 };
+            if (_notes.TryGetValue(task, out var notes) && notes.IsComparedWithHost == isAtHost)
+                _notes[task] = notes with { FailuresAlone = notes.FailuresAlone + 1, WasLastAlone = true };
         }
     }
 
@@ -222,13 +224,25 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
                 return;
             _notes[task] = attemptsAtFormerUrl == 0
                 ? notes with { FreshStartMs = nowMs }
-                : new(nowMs, attemptsAtFormerUrl, FailuresAlone: 0);
+                : new() { FreshStartMs = nowMs, AttemptsAtFormerUrl = attemptsAtFormerUrl };
         }
     }
 }
 
 /// <summary>What this node has seen of a retrying run, and the state does not say.</summary>
-/// <param name="FreshStartMs">When its task was last resumed or got another URL.</param>
-/// <param name="AttemptsAtFormerUrl">The attempts up to this number went to another URL.</param>
-/// <param name="FailuresAlone">How often it has failed between two successes of other runs at its endpoint.</param>
-internal readonly record struct RetryNotes(long FreshStartMs, int AttemptsAtFormerUrl, int FailuresAlone);
+internal readonly record struct RetryNotes
+{
+    /// <summary>When its task was last resumed or got another URL.</summary>
+    public long FreshStartMs { get; init; }
+
+    /// <summary>The attempts up to this number went to another URL.</summary>
+    public int AttemptsAtFormerUrl { get; init; }
+
+    /// <summary>How often it has failed alone, which means between two successes of other runs.</summary>
+    public int FailuresAlone { get; init; }
+
+    public bool WasLastAlone { get; init; }
+
+    /// <summary>Whether the other runs are those of its whole host, because its endpoint has had none.</summary>
+    public bool IsComparedWithHost { get; init; }
+}

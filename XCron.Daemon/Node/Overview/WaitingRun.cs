@@ -18,11 +18,12 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
     public bool UsesBudget { get; init; }
 
     /// <summary>Returns the waiting run of a task, or null. It ignores the limits of the task's queue.</summary>
-    public static WaitingRun? Find(in TaskFrame task, ITaskReader tasks, long nowMs)
-    {
-        var next = task.IsNew ? FirstRunOf(task) : NextRunOf(task.ToRecord(queue: null), tasks.Order);
-        return next?.SinceMs <= nowMs ? next : null;
-    }
+    public static WaitingRun? Find(in TaskFrame task, ITaskReader tasks, long nowMs) =>
+        FindNext(task, tasks) is { } next && next.SinceMs <= nowMs ? next : null;
+
+    /// <summary>The same, even if the run or its retry is not due yet.</summary>
+    public static WaitingRun? FindNext(in TaskFrame task, ITaskReader tasks) =>
+        task.IsNew ? FirstRunOf(task) : NextRunOf(task.ToRecord(queue: null), tasks.Order);
 
     private static WaitingRun OfTime(long dueMs, long freeSinceMs, long deadlineMs) =>
         new(Math.Max(dueMs, freeSinceMs), deadlineMs == 0 ? long.MaxValue : dueMs + deadlineMs);

@@ -22,7 +22,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         var query = new BacklogQuery(settings.LateAfter) { OnlyAlerting = true, AlsoSuspended = true };
         foreach (var backlog in recentRuns.FindBacklogs(query))
         {
-            if (IsProblem(backlog) && !backlog.Limits.IsPaused)
+            if (backlog is { Count: > 0, Limits.IsPaused: false } && IsProblem(backlog))
             {
                 // The verdict changes more slowly than the forecast. An alert needs both.
                 var found = FindingOf(backlog);
@@ -33,9 +33,8 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
                     ActiveCount = found.Count,
                 };
             }
-            else if (backlog.Limits.IsPaused || backlog.HasSuspendedRuns)
+            else if (MayStillRunOut(backlog))
             {
-                // A pause is no all-clear.
                 yield return new()
                 {
                     Kind = FindingKinds.QueueBacklog, Name = backlog.Name, OnlyKeepsAlertOpen = true, ActiveCount = 0,
@@ -53,6 +52,10 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         return from queue in state.Tasks.Queues.All
                select (queue.Name, (nowMs - oldest.GetValueOrDefault(queue.Name, nowMs)) / 1000);
     }
+
+    /// <summary>A pause is no all-clear. Nor is the time after it, in which a new forecast has yet to hold.</summary>
+    private static bool MayStillRunOut(QueueBacklog backlog) => backlog.Limits.IsPaused || backlog.HasSuspendedRuns
+        || (backlog.HasDeadlines && backlog.CountAtRisk() is not { Wanted: 0 });
 
     /// <summary>
     /// A backlog is a problem if runs will miss their deadline, or if the limit for a host has held it back for
@@ -90,7 +93,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         RunningOut = backlog.IsRunningOut,
         AtRisk = backlog.CountAtRisk()?.Wanted ?? 0,
         Tasks = backlog.Tasks,
-        CausedBy = backlog is { IsRunningOut: true, WasServiceFailing: true } ? FindingKinds.RunsRetrying : null,
+        CausedBy = backlog is { IsRunningOut: true, IsExplainedByService: true } ? FindingKinds.RunsRetrying : null,
     };
 
     /// <summary>
