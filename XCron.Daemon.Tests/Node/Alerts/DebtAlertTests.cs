@@ -94,7 +94,7 @@ internal sealed class DebtAlertTests : IDisposable
     }
 
     [Test]
-    public async Task Further_times_send_one_message_an_hour_and_the_end_sends_one()
+    public async Task Further_times_send_one_message_after_an_hour_and_the_end_sends_one()
     {
         await _world.CreateAsync("job", "*/10 * * * *", Paused);
 
@@ -106,6 +106,22 @@ internal sealed class DebtAlertTests : IDisposable
         Assert.That(_heard.Select(static message => message.Incidents[0].Outstanding), Is.EqualTo([1, 7, 12]));
         Assert.That(_heard[1].Lines[0].Text, Does.Contain("17:10").And.Contain("7 runs of this task are outstanding"));
         Assert.That(_heard[2].Summary, Is.EqualTo("job is no longer outstanding"));
+    }
+
+    [Test]
+    public async Task Further_times_wait_twice_as_long_each_time_and_a_day_at_most()
+    {
+        await _world.CreateAsync("job", "0 * * * *", Paused);
+        List<int> hours = [];
+
+        for (var hour = 0; hour < 82; hour++)
+        {
+            await ListenAsync(OptionsOf(), 12, stepMs: 300_000);
+            hours.AddRange(_heard.Select(_ => hour));
+            _heard.Clear();
+        }
+
+        Assert.That(hours.Zip(hours.Skip(1), static (one, next) => next - one), Is.EqualTo([1, 2, 4, 8, 16, 24, 24]));
     }
 
     [Test]

@@ -15,9 +15,8 @@ namespace XCron.Daemon.Node.Alerts;
 internal sealed class Reminders(
     ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, TimeProvider time)
 {
-    /// <summary>Further outstanding times of one task send at most one message in this time, unless they grow tenfold.
-    /// </summary>
-    public static readonly TimeSpan FurtherAfter = TimeSpan.FromHours(1);
+    private static readonly TimeSpan FirstWait = TimeSpan.FromHours(1);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
     // By the latest news of each incident: the outstanding runs when this node first saw that news delivered.
     private Dictionary<long, long> _reportedCounts = [];
@@ -43,11 +42,23 @@ internal sealed class Reminders(
             await replica.ProposeAsync(TaskCommands.EncodeRemind(command));
     }
 
+    /// <summary>
+    /// Further outstanding times wait an hour longer than the incident had lasted at its last message. So the waits are
+    /// 1, 2, 4 and so on hours, on whichever node. The news of a node's incident is a new fact, and waits an hour.
+    /// </summary>
+    private static TimeSpan WaitForFurtherNews(Incident incident)
+    {
+        if (incident.Kind != IncidentKind.RunsOutstanding)
+            return FirstWait;
+        var wait = FirstWait + TimeSpan.FromMilliseconds(Math.Max(0, incident.RenewedMs - incident.BeganMs));
+        return wait < LongestWait ? wait : LongestWait;
+    }
+
     private bool IsDue(Incident incident, long nowMs)
     {
         var silence = TimeSpan.FromMilliseconds(nowMs - Math.Max(incident.BeganMs, incident.RenewedMs));
         var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _reportedCounts[incident.LastNews()]);
-        if (incident.HasNews && (silence >= FurtherAfter || isMuchWorse))
+        if (incident.HasNews && (silence >= WaitForFurtherNews(incident) || isMuchWorse))
             return true;
 
         var areRemindersOn = options.RemindAfter != TimeSpan.Zero;
