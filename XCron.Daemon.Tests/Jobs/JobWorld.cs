@@ -195,6 +195,13 @@ internal sealed class JobWorld : IDisposable
     /// <summary>Waits until the lists of all runs show what was imported.</summary>
     public Task SeededAsync() => _runs.Seeded;
 
+    /// <summary>Rebuilds the lists of all runs from the state, as after a start from a snapshot.</summary>
+    public Task ReloadRunsAsync()
+    {
+        _runs.StateReplaced();
+        return _runs.Seeded;
+    }
+
     /// <summary>The node sends what is due, and has not recorded a result yet.</summary>
     public async Task SendAndHangAsync()
     {

@@ -11,15 +11,17 @@ namespace XCron.Daemon.Node.Overview;
 /// <summary>
 /// Remembers two kinds of runs whose time is settled, although their work may not be done. One is a success whose
 /// response was still open at the timeout, so that xcron cut it off. The other is a dismissed run that a person has
-/// sent again, and that has failed. Nobody can dismiss these runs, so status shows them for a day.
-/// <see cref="RecentRuns"/> reports each ended run to it. Thread-safe.
+/// sent again, and that has failed. Nobody can dismiss these runs, so status shows them for a day, or until their work
+/// has been done again. <see cref="RecentRuns"/> reports each ended run to it. Thread-safe.
 /// </summary>
 internal sealed class UncertainSettledRuns(ITaskReader tasks)
 {
     private const long ShownMs = 86_400_000;
+    private const int MaxCutOffOfTask = 20;
 
-    // The latest run of each task that was cut off. It is kept here because a short history forgets it within the day.
-    private readonly ConcurrentDictionary<TaskId, (long EndMs, bool WasPreviousCutOff)> _cutOff = new();
+    // The latest runs of each task that were cut off and not done again, oldest first, and never none. They are kept
+    // here because a short history forgets them within the day.
+    private readonly ConcurrentDictionary<TaskId, CutOffRun[]> _cutOff = new();
 
     // For each task, the end of its latest run that has failed and is marked as dismissed. Usually the run failed first
     // and was dismissed afterwards, which is no trouble. Only the journal shows the other order.
@@ -27,10 +29,14 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        if (IsCutOff(run))
+        if (_cutOff.TryGetValue(before.Id, out var known) || IsCutOff(run))
         {
-            var previous = new RecordAccount(before).Rows.Find(WasSent);
-            _cutOff[before.Id] = (run.EndMs, previous is { HasHungUp: true });
+            var previous = IsCutOff(run) ? new RecordAccount(before).Rows.Find(WasSent) : null;
+            var left = CutOffAfter(run, previous, known ?? [], before);
+            if (left.Length > 0)
+                _cutOff[before.Id] = left;
+            else
+                _cutOff.TryRemove(before.Id, out _);
         }
 
         if (IsDismissedFailure(run) && before.Definition.Type == TaskType.Periodic)
@@ -40,12 +46,9 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
     /// <summary>Reads the history of a task in a loaded state. It keeps runs that have ended since the load.</summary>
     public void Seed(RecordAccount account)
     {
-        var index = account.Rows.FindIndex(IsCutOff);
-        if (index >= 0)
-        {
-            var previous = account.Rows.Skip(index + 1).FirstOrDefault(WasSent);
-            _cutOff.TryAdd(account.Task.Id, (account.Rows[index].EndMs, previous is { HasHungUp: true }));
-        }
+        // The task is read again, because a repetition may have ended since the load.
+        if (account.Rows.Exists(IsCutOff) && tasks.Find(account.Task.Id) is { } task)
+            SeedCutOff(task);
 
         if (account.Rows.Find(IsDismissedFailure) is { } failure && !account.IsOneTime)
             _dismissedFailures.TryAdd(account.Task.Id, failure.EndMs);
@@ -68,11 +71,11 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
     /// Monday's and Tuesday's runs are both cut off, that is usual for the service, and Tuesday's is only a notice.
     /// </summary>
     public Dictionary<TaskId, UndoneRun> FindCutOff(long nowMs) =>
-        _cutOff.Where(entry => nowMs - entry.Value.EndMs < ShownMs).ToDictionary(
+        _cutOff.Where(entry => nowMs - entry.Value[^1].EndMs < ShownMs).ToDictionary(
             static entry => entry.Key,
             entry => new UndoneRun(
-                entry.Value.EndMs,
-                IsProblem: !entry.Value.WasPreviousCutOff && tasks.Find(entry.Key) is { IsWatched: true }));
+                entry.Value[^1].EndMs,
+                IsProblem: !entry.Value[^1].IsUsual && tasks.Find(entry.Key) is { IsWatched: true }));
 
     /// <summary>
     /// Finds the runs that were dismissed, then sent again by a person, and have failed within the last day.
@@ -109,6 +112,33 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
 
     private static bool IsCutOff(FinishedRun run) => run is { HasHungUp: true, Status: RunStatus.Ok };
 
+    /// <summary>Returns the runs that are cut off and not done again, after one more run has ended.</summary>
+    private static CutOffRun[] CutOffAfter(FinishedRun run, FinishedRun? previous, CutOffRun[] known, TaskRecord task)
+    {
+        if (run.Status != RunStatus.Ok)
+            return known;
+        if (!run.HasHungUp)
+            return Array.FindAll(known, earlier => !DoesAgain(run, earlier, task));
+
+        var isUsual = previous is { HasHungUp: true };
+        var kept = known.TakeLast(MaxCutOffOfTask - 1).Select(one => isUsual ? one with { IsUsual = true } : one);
+        return [.. kept, new(run.ScheduledMs, run.HasOwnBody, run.EndMs, isUsual)];
+    }
+
+    /// <summary>
+    /// Whether a run does the work of an earlier one. For a periodic task, that takes a run for the same time, and not
+    /// just a later or a manual one. With only_latest, the task has declared that a later time is enough.
+    /// </summary>
+    private static bool DoesAgain(FinishedRun run, CutOffRun earlier, TaskRecord task)
+    {
+        if (task.Definition.Type == TaskType.OneShot)
+            return true;
+        if (run.HasOwnBody != earlier.HasOwnBody)
+            return false;
+        var laterTimeCounts = task.Ledger is { Terms.OnlyLatest: true } && !run.HasOwnBody;
+        return run.ScheduledMs == earlier.ScheduledMs || (laterTimeCounts && run.ScheduledMs > earlier.ScheduledMs);
+    }
+
     private static bool WasSent(FinishedRun run) => run.Attempt > 0;
 
     private static bool IsDismissedFailure(FinishedRun run) => run is { Status: RunStatus.Failed, IsDismissed: true };
@@ -127,4 +157,21 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
         bool SendsRun(ChangeEntry change) =>
             change.Action is ChangeAction.Retry or ChangeAction.Run && change.RunSequence == run.Sequence;
     }
+
+    private void SeedCutOff(TaskRecord task)
+    {
+        CutOffRun[] left = [];
+        FinishedRun? previous = null;
+        foreach (var run in new RecordAccount(task).Rows.Where(WasSent).Reverse())
+        {
+            left = CutOffAfter(run, previous, left, task);
+            previous = run;
+        }
+
+        if (left.Length > 0)
+            _cutOff.TryAdd(task.Id, left);
+    }
+
+    /// <summary>IsUsual says that two runs in a row were cut off, up to this one or after it.</summary>
+    private readonly record struct CutOffRun(long ScheduledMs, bool HasOwnBody, long EndMs, bool IsUsual);
 }
