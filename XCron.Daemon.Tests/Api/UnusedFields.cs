@@ -33,7 +33,7 @@ internal static class UnusedFields
         "queryTask" => OfTask,
         "listTasks" => [.. OfTask.Select(static path => $"tasks.{path}")],
         "listRuns" => [.. OfListedRuns.Select(static name => $"runs.earlier_attempts.{name}")],
-        "setQueue" => ["expected_end"],
+        "setQueue" => ["expected_end", "retrying"],
         "listQueues" => ["queues.warnings"],
         "listCalendars" => ["calendars.effect", "calendars.warnings"],
         _ => [],

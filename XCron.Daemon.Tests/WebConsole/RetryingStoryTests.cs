@@ -34,4 +34,35 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
         await Tab.ClickAndConfirmAsync("Dismiss", "order/1");
         await Tab.Page.Locator(".status.dismissed").First.WaitForAsync();
     }
+
+    [Test]
+    public async Task During_an_outage_Queues_and_Failures_lead_to_the_runs_that_are_retrying()
+    {
+        await Tab.GoToAsync("/failures");
+        await Tab.SeesAsync("No failed runs");
+        foreach (var order in (int[])[1, 2, 3])
+        {
+            await Server.PostAsync("/xcron/createTask", $$$"""
+                {"name": "order/{{{order}}}", "type": 2, "format": "+0s", "callback": {"url": "{{{Receiver.Url}}}"},
+                 "retry": {"max_attempts": 2, "min_backoff": 200}}
+                """);
+        }
+
+        await Expect(Tab.Page.Locator("#problems")).ToContainTextAsync("HTTP 503");
+        await Expect(Tab.Page.GetByText("No failed runs")).ToHaveCountAsync(0);
+        Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
+        await Tab.Page.GetByText("Show the runs").ClickAsync();
+        await Expect(Tab.Page.Locator("#all-runs .status.retrying")).ToHaveCountAsync(3);
+
+        await Tab.GoToAsync("/queues");
+        await Expect(Tab.Page.Locator("#queues th")).ToContainTextAsync(["Running", "Retrying", "Failing tasks"]);
+        await Expect(Tab.Page.Locator("#queues tbody td")).ToHaveTextAsync(
+            ["default", "none", "0", "0", "3", "0", "3", ""]);
+        Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
+        await Tab.Page.Locator("#queues a.retrying").ClickAsync();
+        await Tab.SeesAsync("order/3");
+
+        await Tab.GoToAsync("/");
+        await Tab.SeesAsync("3 running or retrying");
+    }
 }

@@ -30,6 +30,10 @@ internal sealed record QueueResponse : ResponseWithWarnings
     [Description("The number of callbacks in progress.")]
     public required long Running { get; init; }
 
+    [Description("In listQueues: the number of runs that wait for another attempt. "
+        + "Those that are due can count as waiting too.")]
+    public long? Retrying { get; init; }
+
     [Description("The number of tasks whose last run failed.")]
     public required long Failed { get; init; }
 }

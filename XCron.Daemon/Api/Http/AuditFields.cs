@@ -56,7 +56,7 @@ internal sealed class AuditFields
         [typeof(RunFailedResponse)] = new(
             "started existing settled refused complete", ("errors", new("run_id reason"))),
         [typeof(QueueResponse)] = new(
-            "name max_concurrent max_per_second paused tasks waiting expected_end running failed"),
+            "name max_concurrent max_per_second paused tasks waiting expected_end running retrying failed"),
         [typeof(DeleteQueueResponse)] = new("name"),
         [typeof(CalendarResponse)] = new(
             "name weekdays off on through tasks", ("used_by", new("task_id name")), ("effect", Effect)),

@@ -25,8 +25,8 @@ internal static class QueueCommand
     {
         var reply = await cli.Api.SendAsync<QueueListResponse>(ApiRequest.Get("listQueues"));
         var table = new Table(
-            new("NAME", MinCells: 12), "STATE", "TASKS", "WAITING", "RUNNING", "FAILING", "AT ONCE", "PER SECOND",
-            "BACKLOG ENDS");
+            new("NAME", MinCells: 12), "STATE", "TASKS", "WAITING", "RUNNING", "RETRYING", "FAILING", "AT ONCE",
+            "PER SECOND", "BACKLOG ENDS");
         foreach (var queue in reply.Data.Queues)
         {
             table.Add(
@@ -35,6 +35,7 @@ internal static class QueueCommand
                 Words.Number(queue.Tasks),
                 Words.Number(queue.Waiting),
                 Words.Number(queue.Running),
+                queue.Retrying is { } retrying ? Words.Number(retrying) : Words.Nothing,
                 Words.Number(queue.Failed),
                 queue.MaxConcurrent?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing,
                 queue.MaxPerSecond?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing,

@@ -19,7 +19,6 @@ internal sealed class TaskQueue(string name, int number)
 
     // Interlocked: several threads count the tasks of a snapshot.
     private long _tasks;
-    private long _open;
     private long _running;
     private long _runningRetries;
     private long _failed;
@@ -44,9 +43,6 @@ internal sealed class TaskQueue(string name, int number)
 
     /// <summary>The number of its tasks, including finished ones.</summary>
     public long Tasks => Volatile.Read(ref _tasks);
-
-    /// <summary>The number of its tasks with an open run, except tasks whose pause holds all their runs back.</summary>
-    public long Open => Volatile.Read(ref _open);
 
     /// <summary>The number of slots in use: claimed attempts, and long jobs that workers have.</summary>
     public long Running => Volatile.Read(ref _running);
@@ -91,7 +87,6 @@ internal sealed class TaskQueue(string name, int number)
     public void Count(TaskRecord? before, TaskRecord? after)
     {
         Add(ref _tasks, static task => 1);
-        Add(ref _open, static task => task.Runs.IsEmpty || task.HasOnlyHeldRuns ? 0 : 1);
         Add(ref _running, task => task.Runs.CountSlots(name));
         Add(ref _runningRetries, static task => HasSlotForRetry(task) ? 1 : 0);
         Add(ref _failed, static task => task.HasFailed ? 1 : 0);

@@ -26,7 +26,7 @@ interface Backfill {
 
 interface Queue {
   name: string; max_concurrent: number | null; max_per_second: number | null; paused: boolean; tasks: number;
-  waiting: number; expected_end?: string; running: number; failed: number; warnings?: string[];
+  waiting: number; expected_end?: string; running: number; retrying?: number; failed: number; warnings?: string[];
 }
 
 interface TaskCallback {

@@ -1,5 +1,5 @@
 // Failures, a view of Runs: the runs that failed in a chosen time, and older ones that still need a repair. One cause
-// is one entry.
+// is one entry. Runs that are retrying have not failed yet, so they only get a link.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
@@ -8,9 +8,10 @@ import { holdStill, release } from '../core/router.js';
 import { dismissEach, repair } from '../parts/on-demand.js';
 import { drawProblems } from '../parts/findings.js';
 import { lineOf } from '../parts/problems.js';
-import { drawAction } from '../parts/remedies.js';
+import { drawAction, drawLink } from '../parts/remedies.js';
 import { drawViews } from '../parts/run-views.js';
 import { errorOf, failureOf, linkTo, needsRepair } from '../parts/runs.js';
+import { words as problemWords } from '../texts/problems.js';
 
 /**
  * @typedef {object} Group
@@ -94,6 +95,7 @@ export function open() {
 
   // A run in order stays open while it fails, so it is in no group.
   const status = new Question('status', 800);
+  const retrying = new Question('listRuns', 2000);
 
   /** @type {import('../parts/remedies.js').After} */
   const after = action => action.then(() => Promise.all([askAll(), status.ask()])).then(() => release('problems'));
@@ -101,7 +103,11 @@ export function open() {
 
   return {
     title: () => words.title,
-    refresh: () => Promise.all([question.refresh(filter()).then(() => loadOthers('refresh')), status.refresh()]),
+    refresh: () => Promise.all([
+      question.refresh(filter()).then(() => loadOthers('refresh')),
+      status.refresh(),
+      retrying.refresh({ status: 'retrying', limit: 1 }),
+    ]),
     draw() {
       const all = [question.data?.runs, recent.data?.runs, older.data?.runs.filter(needsRepair)]
         .flatMap(some => some ?? []);
@@ -111,9 +117,11 @@ export function open() {
       const open = all.filter(run => !run.dismissed);
       const isGrouped = (/** @type {Finding} */ { kind, family, run, count = 0 }) => kind !== 'times_waiting'
         && count <= open.filter(one => family ? one.family === family : one.task_id === run?.task_id).length;
-      const problems = holdStill('problems', (status.data?.problems ?? [])
+      const lines = (status.data?.problems ?? [])
         .filter(found => NeedRepairs.includes(found.kind) && !found.caused_by && !found.rest && !isGrouped(found))
-        .map(found => lineOf(status.data, found, after)), ({ key }) => key, 'main');
+        .map(found => lineOf(status.data, found, after))
+        .concat(retrying.data?.runs.map(lineOfRetrying) ?? []);
+      const problems = holdStill('problems', lines, ({ key }) => key, 'main');
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
       return [
         h('header', { class: 'title' }, h('h1', {}, text.runs.title), drawViews('/failures')),
@@ -131,6 +139,15 @@ export function open() {
     },
   };
 }
+
+/** @param {Run} example @returns {import('../parts/findings.js').Problem} */
+const lineOfRetrying = example => ({
+  key: 'retrying',
+  title: text.failures.retrying,
+  details: h('p', { class: 'quiet' }, text.failures.notFailedYet, linkTo(example), ' · ', errorOf(example)),
+  buttons: drawLink('/runs?status=retrying', problemWords.showRuns),
+  isNotice: true,
+});
 
 /**
  * Periodic tasks that need a repair come first, and then what concerns most tasks.

@@ -170,7 +170,7 @@ function newsOf({ data, error }, stats, hour) {
     const { tasks } = stats;
     const states = /** @type {const} */ (['running', 'scheduled', 'paused']).filter(state => tasks[state] > 0);
     lines.push(...states.map(state => /** @type {Line} */ (
-      [state, words.tasks(number(tasks[state]), text.state[state])])));
+      [state, words.tasks(number(tasks[state]), state === 'running' ? words.notEnded : text.state[state])])));
   }
   if (hour?.skipped) lines.push(['late', words.tasks(number(hour.skipped), text.outcome.skipped)]);
   return lines;

@@ -88,10 +88,8 @@ export function open() {
       : queue.paused ? drawStatus('paused') : number(queue.waiting),
     queue.expected_end && h('small', { class: 'quiet' }, words.until, time(queue.expected_end))),
     h('td', { class: 'wide-only' }, number(queue.running)),
-    h('td', { class: 'wide-only' }, queue.failed > 0
-      ? h('a', { class: 'error', href: `/tasks?queue=${encodeURIComponent(queue.name)}&state=last_run_failed` },
-        number(queue.failed))
-      : number(0)),
+    h('td', { class: 'wide-only' }, drawCount(queue, queue.retrying ?? 0, 'retrying', 'status retrying')),
+    h('td', { class: 'wide-only' }, drawCount(queue, queue.failed, 'last_run_failed', 'error')),
     h('td', { class: 'wide-only' }, number(queue.tasks)),
     may.operate && h('td', {}, queue.name !== Default && h('div', { class: 'buttons' },
       h('button', { class: 'switch', onclick: () => setPaused(queue.name, !queue.paused) },
@@ -125,13 +123,22 @@ export function open() {
         queues.length > 0 && h('table', { id: 'queues' },
           h('thead', {}, h('tr', {},
             h('th', {}, text.tasks.name), h('th', { class: 'wide-only' }, words.limits), h('th', {}, words.waiting),
-            h('th', { class: 'wide-only' }, words.running), h('th', { class: 'wide-only' }, words.failed),
+            h('th', { class: 'wide-only' }, words.running), h('th', { class: 'wide-only' }, words.retrying),
+            h('th', { class: 'wide-only' }, words.failed),
             h('th', { class: 'wide-only' }, text.tasks.title), may.operate && h('td', {}))),
           h('tbody', {}, queues.map(drawRow))),
       ];
     },
   };
 }
+
+/**
+ * A number that leads to the queue's tasks in a state.
+ * @param {Queue} queue @param {number} count @param {string} state @param {string} look
+ */
+const drawCount = (queue, count, state, look) => count > 0
+  ? h('a', { class: look, href: `/tasks?queue=${encodeURIComponent(queue.name)}&state=${state}` }, number(count))
+  : number(0);
 
 /** @param {Queue} queue */
 function limitsOf({ max_per_second, max_concurrent }) {

@@ -28,6 +28,7 @@ export const english = {
       : `All ${runs} runs in the last hour started on time`,
     nothingRan: 'All quiet: no runs in the last hour',
     tasks: (count = '', state = '') => `${count} ${state}`,
+    notEnded: 'running or retrying',
     teamIsWell: 'No task is failing, and nothing is outstanding',
     since: ' since ',
     late: (late = '', all = '') =>
@@ -316,6 +317,8 @@ export const english = {
     span: 'Failed within',
     latest: (count = '') => `The latest ${count}, by cause`,
     none: 'No failed runs in this time.',
+    retrying: 'Runs are retrying',
+    notFailedYet: 'Their last attempts have failed, and they wait for the next. For example: ',
     extent: (runs = '', tasks = '') =>
       `${runs} ${runs === '1' ? 'run' : 'runs'} of ${tasks} ${tasks === '1' ? 'task' : 'tasks'}`,
     since: ', since ',

@@ -14,6 +14,7 @@ const english = {
   held: (count = '') => `Paused, ${count} waiting`,
   until: ' · expected to end ',
   running: 'Running',
+  retrying: 'Retrying',
   failed: 'Failing tasks',
   loss: 'This deletes its limits.',
 };
@@ -31,6 +32,7 @@ const chinese = {
   held: count => `已暂停，${count} 个在等待`,
   until: ' · 预计结束于 ',
   running: '执行中',
+  retrying: '重试中',
   failed: '失败的任务',
   loss: '它的限制将会丢失。',
 };

@@ -122,17 +122,21 @@ internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentR
         var queues = state.AllQueues().ToList();
         var ends = recentRuns.FindBacklogs(new(settings.LateAfter))
             .ToDictionary(static backlog => backlog.Name, static backlog => Moment.OrNull(backlog.EndMs ?? 0));
-        var shown = from queue in queues
-                    select QueuePresenter.Of(queue) with { ExpectedEnd = ends.GetValueOrDefault(queue.Name) };
+        var open = new OpenRunCounts(state.Tasks);
+        var shown = queues.Select(queue => QueuePresenter.Of(queue) with
+        {
+            ExpectedEnd = ends.GetValueOrDefault(queue.Name),
+            Retrying = open.RetryingIn(queue.Name),
+        });
 
         // A team does not get the default queue.
-        return new QueueListResponse { Queues = state.Guard is null ? shown.Prepend(DefaultQueue(queues)) : shown };
+        return new() { Queues = state.Guard is null ? shown.Prepend(DefaultQueue(queues, open)) : shown };
     }
 
     /// <summary>
-    /// The default queue is not in the table. Its counts are the totals minus those of all other queues.
+    /// The default queue is not in the table. Its tasks are all those that are in no other queue.
     /// </summary>
-    private QueueResponse DefaultQueue(List<TaskQueue> others)
+    private QueueResponse DefaultQueue(List<TaskQueue> others, OpenRunCounts open)
     {
         var counters = state.Tasks.Counters;
         return new QueueResponse
@@ -143,7 +147,8 @@ internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentR
             Paused = false,
             Tasks = Math.Max(0, counters.Tasks - others.Sum(static queue => queue.Tasks)),
             Waiting = 0,
-            Running = Math.Max(0, counters.Running - others.Sum(static queue => queue.Open)),
+            Running = open.RunningWithoutQueue,
+            Retrying = open.RetryingIn(TaskQueue.Default),
             Failed = Math.Max(0, recentRuns.ReadFailing().Tasks - others.Sum(static queue => queue.Failed)),
         };
     }
