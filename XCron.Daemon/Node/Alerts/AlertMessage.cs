@@ -32,12 +32,14 @@ internal sealed class AlertMessage
     private readonly long _nowMs;
     private readonly NamePrefix? _team;
     private readonly Dictionary<Incident, FamilyNews> _families = [];
+    private readonly Dictionary<ulong, UnsteadyNews> _unsteadyByTask = [];
     private readonly Dictionary<Incident, TaskAlert> _details = new(ReferenceEqualityComparer.Instance);
 
     private AlertMessage(
         AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long received, long upTo,
-        long nowMs = 0, NamePrefix? team = null, IEnumerable<Incident>? all = null)
+        IEnumerable<UnsteadyNews> unsteady, long nowMs = 0, NamePrefix? team = null, IEnumerable<Incident>? all = null)
     {
+        _unsteadyByTask = unsteady.ToDictionary(static news => news.Incident.Subject);
         _nowMs = nowMs;
         _team = team;
         AllIncidents = all ?? incidents;
@@ -83,6 +85,9 @@ internal sealed class AlertMessage
     /// </summary>
     public IEnumerable<Incident> AllIncidents { get; }
 
+    /// <summary>The news of tasks whose failure comes and goes, or has stopped doing so.</summary>
+    public IEnumerable<UnsteadyNews> Unsteady => _unsteadyByTask.Values;
+
     /// <summary>The number of incidents, including those that a shorter form leaves out.</summary>
     public int Count { get; private init; }
 
@@ -97,24 +102,43 @@ internal sealed class AlertMessage
     /// <param name="tasks">Has the details of the tasks. Null for a message without them.</param>
     /// <param name="nowMs">Up to when the details count the times that wait.</param>
     /// <param name="team">The prefix of the address. The details name no task outside it.</param>
+    /// <param name="unsteady">Takes the place of the events of these tasks' failures.</param>
     public static AlertMessage? Compose(
         AlertState state, long? received, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
-        NamePrefix? team = null)
+        NamePrefix? team = null, IReadOnlyList<UnsteadyNews>? unsteady = null)
     {
+        unsteady ??= [];
+        var replaced = unsteady.Select(static one => (one.Incident.Kind, one.Incident.Subject)).ToHashSet();
+        var events = state.Incidents
+            .Where(incident => received is null ? incident.Closed == 0 : incident.LastNews() > received)
+            .Where(incident => !replaced.Contains((incident.Kind, incident.Subject)))
+            .Concat(unsteady.Select(static one => one.Incident));
+
         // Long lists are cut, so the most important come first, and false sorts before true. Open incidents precede
         // ended ones. Within each: nodes, outstanding times, failures, and last the failures of tasks that have no due
         // time left.
-        var news = state.Incidents
-            .Where(incident => received is null ? incident.Closed == 0 : incident.LastNews() > received)
+        var news = events
             .OrderBy(static incident =>
                 (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing, incident.Final))
             .ToArray();
         return news.Length == 0
             ? null
-            : new AlertMessage(options, tasks, news, received ?? 0, state.News, nowMs, team, state.Incidents);
+            : new AlertMessage(options, tasks, news, received ?? 0, state.News, unsteady, nowMs, team, state.Incidents);
     }
 
     public static AlertMessage Test(AlertOptions options) => new(options);
+
+    /// <summary>The part of this message that is a reason to send it. Null if all its news is held.</summary>
+    public AlertMessage? WithoutHeld()
+    {
+        Incident[] urgent = [.. Incidents.Where(incident => UnsteadyNewsOf(incident) is not { IsHeld: true })];
+        if (urgent.Length == Incidents.Count)
+            return this;
+        var unsteady = Unsteady.Where(static news => !news.IsHeld);
+        return urgent.Length == 0
+            ? null
+            : new AlertMessage(_options, _tasks, urgent, _received, UpTo, unsteady, _nowMs, _team, AllIncidents);
+    }
 
     /// <summary>The page of the console about an incident. Null without a console_url.</summary>
     public string? LinkOf(Incident incident) => LinkTo(incident.Kind switch
@@ -142,6 +166,7 @@ internal sealed class AlertMessage
     /// <param name="waiters">The tasks in this message that wait for the same run.</param>
     public Message MessageOf(Incident incident, string[]? waiters = null) => incident switch
     {
+        _ when UnsteadyNewsOf(incident) is { } news => DetailsOf(incident)!.ToMessage(news),
         _ when DetailsOf(incident) is { } task => task.ToMessage(isNew: incident.Opened > _received, waiters ?? []),
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
         _ when IsOver(incident) =>
@@ -172,8 +197,8 @@ internal sealed class AlertMessage
         var refused = Say(AlertMessages.Refused);
         return
         [
-            new(_options, null, [.. listed], _received, UpTo) { Summary = Summary, Count = Count },
-            new(_options, null, [], _received, UpTo) { Summary = refused, Count = Count },
+            new(_options, null, [.. listed], _received, UpTo, Unsteady) { Summary = Summary, Count = Count },
+            new(_options, null, [], _received, UpTo, Unsteady) { Summary = refused, Count = Count },
         ];
     }
 
@@ -188,6 +213,9 @@ internal sealed class AlertMessage
     private TaskRecord? TaskOf(Incident incident) =>
         incident.IsOfTask() ? _tasks?.Find(new TaskId((long)incident.Subject)) : null;
 
+    private UnsteadyNews? UnsteadyNewsOf(Incident incident) =>
+        incident.Kind == IncidentKind.TaskFailing ? _unsteadyByTask.GetValueOrDefault(incident.Subject) : null;
+
     private string Say(Wording phrase) => phrase.In(_options.Language);
 
     private string? LinkTo(string page) =>
@@ -195,7 +223,8 @@ internal sealed class AlertMessage
 
     private string SummaryOf(IReadOnlyList<Incident> incidents, long received)
     {
-        var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
+        var tasks = incidents
+            .Where(incident => incident.Kind == IncidentKind.TaskFailing && UnsteadyNewsOf(incident) is null).ToArray();
 
         // Each lookup splits incidents in two. For example, newByIsRetrying[true] has the new ones that are retrying.
         var newByIsRetrying = tasks.Where(incident => incident.Opened > received)
@@ -216,13 +245,18 @@ internal sealed class AlertMessage
             (TaskNews.CaughtUp, [.. paidByHasCaughtUp[true]]),
             (TaskNews.NothingOutstanding, [.. paidByHasCaughtUp[false]]),
         ];
+        var ofSteady = from some in ofTasks
+                       where some.Tasks.Length > 0
+                       select AlertMessages.Of(some.News, NamesOf(some.Tasks));
+        var ofUnsteady = Unsteady.GroupBy(static news => news.Trend, static news => news.Incident)
+            .Select(static same => UnsteadyMessages.Title(same.Key, NamesOf(same)));
         return Say(AlertMessages.Summary(
-            from some in ofTasks
-            where some.Tasks.Length > 0
-            select AlertMessages.Of(
-                some.News, [.. some.Tasks.Select(one => AlertMessages.Task(one.Name, one.Subject))]),
+            ofSteady.Concat(ofUnsteady),
             others.Take(MaxNamedOthers).Select(incident => MessageOf(incident).Title)
                 .Concat(others.Length > MaxNamedOthers ? [AlertMessages.More(others.Length - MaxNamedOthers)] : [])));
+
+        static Wording[] NamesOf(IEnumerable<Incident> some) =>
+            [.. some.Select(static one => AlertMessages.Task(one.Name, one.Subject))];
     }
 
     /// <summary>
@@ -230,7 +264,7 @@ internal sealed class AlertMessage
     /// causes an open incident. Any other incident has its index as the key, and so a line of its own.
     /// </summary>
     private object LineKeyOf(Incident incident, int index) => (object?)_families.GetValueOrDefault(incident)
-        ?? (!IsOver(incident) && DetailsOf(incident)?.Run is { } run
+        ?? (!IsOver(incident) && UnsteadyNewsOf(incident) is null && DetailsOf(incident)?.Run is { } run
             ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
             : $"{index}");
 

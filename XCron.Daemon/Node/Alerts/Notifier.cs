@@ -3,6 +3,7 @@ using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -42,6 +43,7 @@ internal sealed class Notifier(
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
     private readonly FamilyPauses _families = new(tasks, time);
+    private readonly UnsteadyTasks _unsteady = new(tasks, to.Tasks, options, time);
     private bool _isSender;
 
     // When this node first saw news that waits for a message. Null if none waits.
@@ -85,7 +87,11 @@ internal sealed class Notifier(
 
         var state = ReadState();
         if (!_isSender && IsForPeople)
+        {
             _families.Recall(state, to.Hash);
+            _unsteady.Recall(state, to.Hash);
+        }
+
         _isSender = true;
         if (state.Addresses.Count == 0)
         {
@@ -95,7 +101,8 @@ internal sealed class Notifier(
         }
 
         var received = LastReceivedOf(state);
-        if (AlertMessage.Compose(state, received, options) is not { } waiting)
+        var unsteady = FindUnsteady(state, received);
+        if (AlertMessage.Compose(state, received, options, unsteady: unsteady)?.WithoutHeld() is not { } waiting)
         {
             _newsSince = null;
 
@@ -103,8 +110,8 @@ internal sealed class Notifier(
             // clears the last failure of the address, whose message is no longer needed.
             if (received is null || AlertTurns.LastFailure(to.Hash, state) is not null)
                 await RecordAsync(RecordOf(received ?? state.News));
-            else if (received < state.News)
-                await SkipAsync(state.News);
+            else
+                await SkipAsync(state.News, unsteady, received.Value);
             return;
         }
 
@@ -117,9 +124,14 @@ internal sealed class Notifier(
         state = ReadState();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         received = LastReceivedOf(state);
-        if (AlertMessage.Compose(state, received, options, tasks, nowMs, to.Tasks) is { } message)
+        unsteady = FindUnsteady(state, received);
+        var message = AlertMessage.Compose(state, received, options, tasks, nowMs, to.Tasks, unsteady);
+        if (message?.WithoutHeld() is not null)
             await DeliverAsync(message, received, stopping);
     }
+
+    private List<UnsteadyNews> FindUnsteady(AlertState state, long? received) =>
+        IsForPeople ? _unsteady.Review(state, received) : [];
 
     private void StopBeingSender()
     {
@@ -183,9 +195,15 @@ internal sealed class Notifier(
         };
     }
 
-    /// <summary>Records events as received that are not for this address, so that the state can forget them.</summary>
-    private async Task SkipAsync(long news)
+    /// <summary>
+    /// Records events as received that are not for this address, so that the state can forget them. It stops before the
+    /// first event that is only held.
+    /// </summary>
+    private async Task SkipAsync(long lastNews, List<UnsteadyNews> held, long received)
     {
+        var news = held.Select(static one => one.Incident.LastNews() - 1).Append(lastNews).Min();
+        if (news <= received)
+            return;
         _toSkip ??= (news, time.GetTimestamp());
         var (upTo, since) = _toSkip.Value;
         if (time.GetElapsedTime(since) < SkipsAfter)
@@ -223,8 +241,16 @@ internal sealed class Notifier(
         return (message, answer);
     }
 
-    /// <summary>The time makes the id unique if clusters share an address, because each counts from 1.</summary>
-    private static string IdOf(AlertMessage message) => $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}";
+    /// <summary>
+    /// The time makes the id unique if clusters share an address, because each counts from 1. That a task has settled
+    /// is no event of the state, so such a message can have the same number as the one before it.
+    /// </summary>
+    private static string IdOf(AlertMessage message)
+    {
+        var id = $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}";
+        var settled = message.Unsteady.FirstOrDefault(static news => news.Trend != Trend.ComesAndGoes);
+        return settled is null ? id : $"{id}-{settled.Incident.Subject}";
+    }
 
     /// <summary>Whether the address has read the message and said no. Some products do that with HTTP 200.</summary>
     private static bool IsRefusal(CallbackAnswer answer) => !answer.IsOk && answer.HttpStatus switch
@@ -252,7 +278,10 @@ internal sealed class Notifier(
             _refused = null;
             _wait = TimeSpan.Zero;
             if (IsForPeople)
+            {
                 _families.NoteSent(message);
+                _unsteady.NoteSent(message);
+            }
         }
         else
         {

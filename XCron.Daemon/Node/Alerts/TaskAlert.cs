@@ -105,6 +105,22 @@ internal sealed class TaskAlert
         return run! with { Body = Wording.Sentences(run.Body, total) };
     }
 
+    /// <summary>The words for a task whose failure comes and goes, or has stopped doing so.</summary>
+    public Message ToMessage(UnsteadyNews news)
+    {
+        var title = UnsteadyMessages.Title(news.Trend, [Label]);
+        var lastRuns = UnsteadyMessages.LastRuns(news.Trend, news.Runs, news.Failures);
+        if (IsOver)
+        {
+            var latest = news.Trend == Trend.ComesAndGoes ? UnsteadyMessages.LatestHasSucceeded : null;
+            return new(title, Wording.Sentences(lastRuns, latest, DescribeUnresolved()));
+        }
+
+        var run = RunMessages.Of(Own, label: Label);
+        var failure = AlertMessages.Latest(run.Title).WithFullStop();
+        return run with { Title = title, Body = Wording.Sentences(lastRuns, failure, run.Body) };
+    }
+
     /// <summary>The time of the incident's run. If that is settled by now, the next time that needs a repair.</summary>
     private static TimeAccount? FindFailed(TaskAccount account, Incident incident) =>
         account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time : account.NextRepair;
@@ -119,6 +135,10 @@ internal sealed class TaskAlert
             : null;
     }
 
+    /// <summary>A later success says nothing about the days before it.</summary>
+    private Wording? DescribeUnresolved() =>
+        AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
+
     private Message OfEnd(bool isNew)
     {
         var time = InWords.TimeInZone(_incident.ScheduledMs, _zone);
@@ -128,8 +148,7 @@ internal sealed class TaskAlert
             return new(AlertMessages.Of(news, [Label]), isNew ? AlertMessages.WasOutstanding(time) : Wording.None);
         }
 
-        // A later success says nothing about the days before it.
-        var rest = AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
+        var rest = DescribeUnresolved();
         if (_incident.Dismissed)
         {
             var dismissed = Wording.Sentences(AlertMessages.WasDismissed(time), rest);
