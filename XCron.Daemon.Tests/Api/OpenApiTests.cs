@@ -78,7 +78,7 @@ internal sealed class OpenApiTests
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by family match until note",
+                + "paused_by pause_time family match until note",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
@@ -98,13 +98,15 @@ internal sealed class OpenApiTests
         (
             "listFamilies",
             "get",
-            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family match since until "
+            "state type tag name_prefix url_prefix q last_run queue calendar set "
+                + "paused_by pause_time family match since until "
                 + "merge consistency",
             [1020, 1050]),
         (
             "listUpcoming",
             "get",
-            "from! to! step! state type tag name_prefix url_prefix q last_run queue calendar set paused_by family "
+            "from! to! step! state type tag name_prefix url_prefix q last_run queue calendar set "
+                + "paused_by pause_time family "
                 + "match merge limit",
             [1020]),
         (
@@ -140,7 +142,7 @@ internal sealed class OpenApiTests
             "listTasks",
             "get",
             "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial "
-                + "predecessor needs paused_by family match consistency",
+                + "predecessor needs paused_by pause_time family match consistency",
             [1020, 1050]),
         ("previewSchedule", "get", "format! timezone count after calendar day_off working_days", [1010, 1011, 1050]),
         ("export", "get", "consistency", [1050, 1051]),
@@ -196,7 +198,7 @@ internal sealed class OpenApiTests
         (
             "events",
             "get",
-            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family match",
+            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by pause_time family match",
             [1020, 1051]),
         ("whoami", "get", "", []),
         ("listAlerts", "get", "consistency", [1050]),

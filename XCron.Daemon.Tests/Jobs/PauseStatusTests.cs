@@ -50,15 +50,15 @@ internal sealed class PauseStatusTests
         Assert.That(Text(problem, "next", "action"), Is.EqualTo("inspect"));
     }
 
-    [TestCase("+50m", "notices")]
-    [TestCase("+70m", "problems")]
+    [TestCase("+50m", 40, "notices")]
+    [TestCase("+70m", 2, "problems")]
     public async Task Prices_in_a_pause_with_an_end_are_a_problem_only_if_it_outlasts_their_deadline(
-        string until, string list)
+        string until, int minutes, string list)
     {
         await _world.CreateAsync("sale/1/start", "+1m", Price);
         await _world.DoAsync("pauseTask", $$"""{"name": "sale/1/start", "until": "{{until}}"}""");
 
-        await SkipAsync(minutes: 40);
+        await SkipAsync(minutes);
 
         Assert.That(Text((await FindAsync(list, "runs_paused")).Single(), "message"), Does.Contain("The pause ends"));
     }
@@ -137,8 +137,11 @@ internal sealed class PauseStatusTests
         return (await _world.DoAsync("changeTasks", body)).GetProperty("changed").GetInt32();
     }
 
-    private async Task<JsonElement[]> FindAsync(string list, string kind) =>
-        [.. (await _world.GetAsync("status")).GetProperty(list).EnumerateArray().Where(one => Text(one, "kind") == kind)];
+    private async Task<JsonElement[]> FindAsync(string list, string kind)
+    {
+        var status = await _world.GetAsync("status");
+        return [.. status.GetProperty(list).EnumerateArray().Where(one => Text(one, "kind") == kind)];
+    }
 
     private Task SkipAsync(int minutes)
     {

@@ -65,6 +65,11 @@ internal sealed class MessagePageTests
         Blocking with { Cause = "failed", TaskId = null, Name = null, Next = new() { Action = "ask_owner" } },
         With(Failed with { Blocks = true, FormerBody = true }, "retry", "retry 7-1798736400000"),
         With(Failed with { Caution = "paused_by_person", PausedBy = "ops", PauseNote = "booked by hand" }, "inspect"),
+        With(Blocking with { Cause = "paused", PausedUntil = new(NightMs + (7 * HourMs)) }, "inspect"),
+        With(
+            Blocking with { Cause = "paused", SharedPauseTime = new(NightMs - HourMs) },
+            "resume",
+            "resume --pause-time 2027-01-01T00:00:00+08:00"),
         .. ((string[])["past_deadline", "run_by_hand", "day_is_dismissed", "predecessor_repaired", "day_is_done"])
             .Select(static caution => With(Failed with { Caution = caution }, "inspect")),
     ];
@@ -75,6 +80,11 @@ internal sealed class MessagePageTests
         Until =
             new(NightMs + (239 * HourMs)), Timezone = "Asia/Shanghai", Total = 10, Done = 3, StartTime = new(NightMs),
     };
+
+    private static readonly Finding Retrying =
+        Of("runs_retrying", "HTTP 404", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" };
+
+    private static readonly Finding Paused = OfFamily("runs_paused", "resume_all", "resume") with { Until = null };
 
     private static readonly Finding[] All =
     [
@@ -113,8 +123,13 @@ internal sealed class MessagePageTests
         Of("runs_retrying", name: null) with { Endpoint = "http://shop/orders/*/cancel" },
         Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Sparing = true },
         OfFamily("tasks_failing", "retry_all", "retry") with { Run = Runs[1], Error = "HTTP 500" },
-        OfFamily("runs_paused", "resume_all", "resume"), OfFamily("runs_expired", "dismiss_all", "dismiss"),
-        OfFamily("runs_paused", "resume_all", "resume") with { RunningOut = true, Detail = "restore" },
+        Retrying with { ServiceWorks = true }, Retrying with { ServiceWorks = true, CatchingUp = true },
+        Retrying with { UrlChanged = true },
+        Paused, Paused with { Until = new(NightMs + HourMs) },
+        Paused with { Until = new(NightMs + HourMs), RunningOut = true },
+        Paused with { PausedWithOthers = true, PauseTime = new(NightMs - HourMs), RunningOut = true },
+        OfFamily("runs_expired", "dismiss_all", "dismiss"),
+        Paused with { RunningOut = true, Detail = "restore" },
         Of("runs_paused", "queue", "order/*/cancel"), Of("more", "queue_paused"),
         OfFamily("runs_expired", "dismiss_all", "dismiss") with { Queue = "prices" },
         Of("runs_waiting", "max_per_host", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" },

@@ -70,7 +70,7 @@ internal sealed record Finding
     [Description("For runs_paused: when they were paused, if one call has paused them all.")]
     public Moment? PauseTime { get; init; }
 
-    [Description("For runs_paused: whether half of their retry.for or deadline has passed. For queue_backlog: "
+    [Description("For runs_paused: whether their retry.for or deadline is in danger. For queue_backlog: "
         + "whether runs will miss their deadline.")]
     public bool RunningOut { get; init; }
 
@@ -347,7 +347,7 @@ internal static class FindingKinds
     /// <summary>A notice with the node as name, the setting as detail, and its oldest time as until.</summary>
     public const string HistoryShort = "history_short";
 
-    /// <summary>A notice with tasks and count.</summary>
+    /// <summary>A notice with tasks and count, and with until if all pauses have an end.</summary>
     public const string TasksPaused = "tasks_paused";
 
     /// <summary>A notice with tasks and count.</summary>

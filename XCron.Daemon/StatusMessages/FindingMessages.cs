@@ -32,7 +32,7 @@ internal static class FindingMessages
     /// <param name="found">A kind that this version does not know keeps the message that it has.</param>
     /// <param name="zone">For times that belong to no task.</param>
     public static Message Of(Finding found, Zone zone) => OfNode(found, zone) ?? OfCluster(found, zone)
-        ?? OfTasks(found) ?? FamilyMessages.Of(found, NamesOf(found), zone)
+        ?? OfTasks(found, zone) ?? FamilyMessages.Of(found, NamesOf(found), zone)
         ?? new(Wording.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Wording.None);
 
     private static NextStep[]? ActionsOf(Message message) =>
@@ -341,7 +341,7 @@ internal static class FindingMessages
                 NextActions.Inspect, "Look at what was skipped.", "请查看哪些执行被跳过。", "xcron runs --status skipped");
     }
 
-    private static Message? OfTasks(Finding found)
+    private static Message? OfTasks(Finding found, Zone zone)
     {
         var count = found.Count;
         var names = NamesOf(found);
@@ -395,7 +395,8 @@ internal static class FindingMessages
 
             // The incident for the tasks that have none of their own. With counts of 0, its message has no numbers.
             "more_failing" => AlertMessages.OfFurtherTasks(outstanding: 0, failedRuns: 0),
-            FindingKinds.TasksPaused => Say("Tasks are paused", "有任务已暂停", names),
+            FindingKinds.TasksPaused => Say(
+                "Tasks are paused", "有任务已暂停", Wording.Sentences(names, RunMessages.EndOfPause(found.Until, zone))),
             FindingKinds.TasksHeldBack => Say("Tasks are waiting for an earlier run", "有任务正在等待之前的执行", names),
             _ => null,
         };

@@ -191,6 +191,7 @@ internal static class RunMessages
     {
         var retryTime = run.RetryTime is { } retry ? InWords.Time(retry.UnixMs, zone) : null;
         var giveUpTime = run.GiveUpTime is { } giveUp ? InWords.Time(giveUp.UnixMs, zone) : null;
+        var waitsForEndOfPause = run is { Cause: RunCauses.Paused, PausedUntil: not null };
         return run.Next?.Action switch
         {
             NextActions.Resume when run.SharedPauseTime is not null => new(
@@ -216,7 +217,9 @@ internal static class RunMessages
                 "计划已经修改，之后的一次执行可能属于同一周期。如果是，请忽略这次执行；否则请重试。"),
             NextActions.Inspect when CautionOf(run) is { } caution => Wording.Sentences(
                 caution, new("Look at the run, and decide whether its work is still needed.", "请查看这次执行，判断工作是否仍需完成。")),
-            NextActions.Inspect when run is { Cause: RunCauses.Paused, PausedUntil: not null } => new(
+            NextActions.Inspect when waitsForEndOfPause && run is { Outstanding: false, NeedsPerson: false } =>
+                new("xcron sends it when the pause ends.", "暂停结束后，xcron 会发送这次执行。"),
+            NextActions.Inspect when waitsForEndOfPause => new(
                 "xcron sends it after the pause, which is too late for done_within. If it cannot wait, ask the person "
                     + "who has paused the task.",
                 "xcron 会在暂停结束后发送，但那时已超过 done_within。如果不能等，请联系暂停任务的人。"),

@@ -84,12 +84,12 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     public bool IsHopeless =>
         Limits is { MaxPerSecond: > 0, IsPaused: false } && IsHalfOver && CountAtRisk(Limits.MaxPerSecond).All > 0;
 
-    /// <summary>When all runs that wait now will have started. Null if that is not known.</summary>
+    /// <summary>When all runs that wait now will have started. Null if unknown, as while most fail.</summary>
     public long? EndMs
     {
         get
         {
-            var remainingMs = 1000 * _waiting / PerSecond;
+            var remainingMs = _rate is { IsTroubled: true } ? null : 1000 * _waiting / PerSecond;
             return remainingMs is > 0 and < MaxForecastMs ? nowMs + (long)remainingMs.Value : null;
         }
     }

@@ -90,6 +90,25 @@ internal sealed class UndoneRuns
         };
     }
 
+    /// <summary>
+    /// Whether a pause endangers a due run. Without an end, it does after half of the run's time. With an end, it does
+    /// at once if that is too late, and never if it leaves the run late_after to be sent.
+    /// </summary>
+    private static bool IsRunningOut(UnsentRun unsent, long untilMs, long nowMs, UndoneQuery query)
+    {
+        var isHalfOver = unsent.RetryTime.IsHalfOverAt(nowMs) || unsent.Deadline.IsHalfOverAt(nowMs);
+        if (untilMs == 0)
+            return isHalfOver;
+
+        // Only a failure starts retry.for. Before that, it is just a measure of how long the run can wait.
+        var isRetryTimeLost = unsent.Run is { RetrySinceMs: not 0 } && unsent.RetryTime.IsOverAt(untilMs);
+        if (isRetryTimeLost || unsent.Deadline.IsOverAt(untilMs))
+            return true;
+
+        var sentByMs = Math.Max(untilMs, nowMs) + (long)query.LateAfter.TotalMilliseconds;
+        return isHalfOver && (unsent.RetryTime.IsOverAt(sentByMs) || unsent.Deadline.IsOverAt(sentByMs));
+    }
+
     private static bool IsWanted(UndoneQuery query, in TaskFrame task)
     {
         var isOnlyForOneTimeTasks = query.What is Undone.Retrying or Undone.Paused or Undone.Failed;
@@ -189,15 +208,11 @@ internal sealed class UndoneRuns
         if (unsent.Run is { IsUnderWay: true, IsFailing: false, IsHeld: false })
             return null;
 
-        // A pause with an end is harmless if it leaves the run some time to be sent.
         var record = task.ToRecord(queue: null);
         var untilMs = record.Pause?.UntilMs ?? 0;
-        var sentByMs = Math.Max(untilMs, nowMs) + (long)query.LateAfter.TotalMilliseconds;
-        var endsInTime = untilMs != 0 && !unsent.RetryTime.IsOverAt(sentByMs) && !unsent.Deadline.IsOverAt(sentByMs);
-        var isHalfOver = unsent.RetryTime.IsHalfOverAt(nowMs) || unsent.Deadline.IsHalfOverAt(nowMs);
         var isByRestore = record.Pause?.By == TaskWords.PausedByRestore;
         var pauseMs = SharedPauses.TimeOf(record);
-        return new(unsent.SinceMs, IsProblem: isInForeignQueue || (isHalfOver && !endsInTime))
+        return new(unsent.SinceMs, IsProblem: isInForeignQueue || IsRunningOut(unsent, untilMs, nowMs, query))
         {
             Last = unsent.Run?.LastAttempt,
             Note = ResponseValue.OrNull(record.Pause?.Note ?? ""),

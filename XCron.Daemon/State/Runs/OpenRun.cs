@@ -259,7 +259,8 @@ internal sealed record OpenRun
     public bool WaitsForSending(long nowMs) => State == RunState.GivenBack || (RetryAtMs != 0 && RetryAtMs <= nowMs);
 
     /// <summary>Whether an attempt has failed since the run was in that former state.</summary>
-    public bool HasFailedSince(OpenRun former) => LastAttempt is { } last && last.Attempt != former.LastAttempt?.Attempt;
+    public bool HasFailedSince(OpenRun former) =>
+        LastAttempt is { } last && last.Attempt != former.LastAttempt?.Attempt;
 
     /// <summary>Whether this session has this attempt of the run.</summary>
     public bool IsAttempt(int attempt, OwnerSession session) =>

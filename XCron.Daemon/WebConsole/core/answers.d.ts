@@ -14,8 +14,8 @@ interface TaskTime {
   needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
   failures?: number; error?: string; error_text?: string; host?: string; work?: string; work_detail?: string;
   answer?: string; own_body?: boolean; former_body?: boolean; caution?: string; paused_by?: string; pause_note?: string;
-  queue?: string; retry_time?: string; heard_time?: string; give_up_time?: string; message?: string; next?: NextStep;
-  actions?: NextStep[];
+  shared_pause_time?: string; paused_until?: string; queue?: string; retry_time?: string; heard_time?: string;
+  give_up_time?: string; message?: string; next?: NextStep; actions?: NextStep[];
 }
 
 interface Backfill {
@@ -123,9 +123,10 @@ interface FindingTasks {
 interface Finding {
   kind: string; message?: string; next?: NextStep; actions?: NextStep[]; caused_by?: string; name?: string;
   family?: string; match?: string; rest?: boolean; error?: string; error_text?: string; sparing?: boolean;
-  running_out?: boolean; at_risk?: number; queue?: string; peer?: string; endpoint?: string; detail?: string;
-  since?: string; until?: string; expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[];
-  waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+  service_works?: boolean; catching_up?: boolean; url_changed?: boolean; paused_with_others?: boolean;
+  pause_time?: string; running_out?: boolean; at_risk?: number; queue?: string; peer?: string; endpoint?: string;
+  detail?: string; since?: string; until?: string; expired?: boolean; count?: number; more?: boolean;
+  tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {

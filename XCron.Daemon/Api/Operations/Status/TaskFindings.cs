@@ -142,6 +142,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             return [];
         var started = state.Time.GetTimestamp();
         var paused = new SortedList<TaskId, FoundTask>();
+        List<long> endsMs = [];
         var hasMore = false;
         using var scan = new TaskScan(state.Tasks);
         for (var scanned = 1; !hasMore && scan.MoveNext(); scanned++)
@@ -154,6 +155,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
                 {
                     Since = Moment.OrNull(task.Pause?.TimeMs ?? 0),
                 };
+                endsMs.Add(task.Pause?.UntilMs ?? 0);
             }
 
             if (paused.Count == MaxTasks)
@@ -162,7 +164,10 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
                 hasMore = state.Time.GetElapsedTime(started) > MaxSearch;
         }
 
-        return Findings.Of(FindingKinds.TasksPaused, [.. paused.Values], hasMore);
+        var doAllEnd = !hasMore && !endsMs.Contains(0);
+        var until = doAllEnd ? Moment.OrNull(endsMs.DefaultIfEmpty().Max()) : null;
+        return Array.ConvertAll(
+            Findings.Of(FindingKinds.TasksPaused, [.. paused.Values], hasMore), found => found with { Until = until });
     }
 
     /// <summary>
