@@ -189,6 +189,21 @@ internal sealed class RetryAlertTests
     }
 
     [Test]
+    public void The_time_of_a_pause_does_not_count_as_a_slow_queue()
+    {
+        _cluster.World.Target.Shop = static _ => (200, 10_000);
+        Create(60, $""" {InQueue},"deadline":700 """);
+        GoOnTo(25);
+        SetPaused(isQueue: false, true);
+        GoOnTo(300);
+
+        SetPaused(isQueue: false, false);
+        GoOnTo(600);
+
+        Assert.That((Alerts(), Successes()), Is.EqualTo(("", 60)));
+    }
+
+    [Test]
     public void A_resume_that_leaves_too_little_time_for_the_rate_warns_at_once()
     {
         SetQueue(""" "max_concurrent":null,"max_per_second":1 """);

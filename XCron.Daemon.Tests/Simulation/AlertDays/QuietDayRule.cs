@@ -19,9 +19,13 @@ internal sealed class QuietDayRule(DayRecord day)
         group alert by (alert.Kind, day.GroupOf(alert)) into same
         select $"at {same.First().AtMs / 1000} s, {same.First()}";
 
+    /// <summary>A counted retry is also sent after the deadline. Its run is not lost then, but it is late.</summary>
+    private static bool EndsInTime(DayRun run) => !run.IsLost && run.DoneMs < DayPlan.LengthMs
+        && (run.Group.DeadlineMs == 0 || run.Calls[^1].StartMs <= run.DueMs + run.Group.DeadlineMs);
+
     /// <summary>A task in order that is paused without an end is in trouble: nobody knows that it will go on.</summary>
     private bool IsQuiet(TaskGroup group) =>
-        day.Runs[group].All(static run => !run.IsLost && run.DoneMs < DayPlan.LengthMs)
+        day.Runs[group].All(EndsInTime)
         && day.TroublesOf(group).TrueForAll(static trouble => trouble.ToMs - trouble.FromMs <= MaxTroubleMs)
         && (group.DoneWithinMs == 0 || day.PausesOf(group).All(static pause => pause.HasEnd));
 

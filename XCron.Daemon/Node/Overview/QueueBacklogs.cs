@@ -60,14 +60,14 @@ internal sealed class QueueBacklogs
         foreach (var run in after.Runs)
         {
             if (before.Runs.Find(run.Sequence) is { } former && run.HasFailedSince(former))
-                ProgressOf(queue).NoteEnd(isRetried: true);
+                ProgressOf(queue).NoteEnd(run.LastAttempt!.EndMs, isRetried: true);
         }
     }
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         if (before.Queue is { } queue && before.Runs.Find(run.Sequence)?.HoldsSlot(queue.Name) == true)
-            ProgressOf(queue).NoteEnd(isRetried: false);
+            ProgressOf(queue).NoteEnd(run.EndMs, isRetried: false);
     }
 
     /// <summary>Starts a new measurement for each queue that has new limits, and forgets deleted queues.</summary>
@@ -179,14 +179,8 @@ internal sealed class QueueBacklogs
         // The forecast counts the runs that will miss their deadline. While the rate of the queue is unknown, there is
         // no forecast, and the verdict stays.
         var atRisk = backlog.CountAtRisk();
-        var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
-        var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
-        var hasHeld = _time.GetElapsedTime(differsSince) >= lateAfter;
-        var mayChange = isAtRisk ? (hasHeld && backlog.IsRateTrusted) || backlog.IsHopeless : hasHeld;
-        var followsForecast = isAtRisk == verdict.IsRunningOut || mayChange;
-        verdict = followsForecast
-            ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
-            : verdict with { DiffersSince = differsSince };
+        if (atRisk is { } known)
+            verdict = Follow(verdict, isAtRisk: known.All > 0, backlog, lateAfter);
 
         // The verdict is about the whole queue, but the query may want only the runs of one team. That team is not
         // warned if its own runs have no deadline, or if only the runs of others are at risk.
@@ -194,6 +188,16 @@ internal sealed class QueueBacklogs
         backlog.IsRunningOut = verdict.IsRunningOut && !concernsOnlyOthers;
         backlog.HasLasted = verdict.WasReported || _time.GetElapsedTime(verdict.FirstSeen) >= lateAfter;
         return verdict;
+    }
+
+    private Verdict Follow(Verdict verdict, bool isAtRisk, QueueBacklog backlog, TimeSpan lateAfter)
+    {
+        var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
+        var hasHeld = _time.GetElapsedTime(differsSince) >= lateAfter;
+        var mayChange = isAtRisk ? (hasHeld && backlog.IsRateTrusted) || backlog.IsHopeless : hasHeld;
+        return isAtRisk == verdict.IsRunningOut || mayChange
+            ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
+            : verdict with { DiffersSince = differsSince };
     }
 
     private Verdict FirstVerdictOn(string queue, List<Finding> alerts) => new(

@@ -29,6 +29,7 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     // The oldest sample comes first. Only the newest sample gets further steps.
     private readonly List<Sample> _samples = [];
     private long _lastStartMs;
+    private long _lastEndMs;
 
     // How many attempts have ended since the measurement began.
     private long _ends;
@@ -36,6 +37,9 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     public QueueLimits Limits => limits;
 
     public long ResumedMs => resumedMs;
+
+    /// <summary>A queue with due runs leaves all its slots free for less than this.</summary>
+    private double MaxGapMs => (5 * MinSampleMs) + (limits.MaxPerSecond > 0 ? 1000 / limits.MaxPerSecond : 0);
 
     /// <param name="atMs">The time in the log.</param>
     /// <param name="waitedSinceMs">Since when the run has been ready to start.</param>
@@ -47,8 +51,10 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
             var isInNewest = _samples is [.., var newest] && atMs - newest.FirstMs < MinSampleMs;
 
             // If this run became ready only after the previous start, the queue had nothing to do in between. That gap
-            // says nothing about how fast the queue can be, so the measurement starts again.
-            var wasIdle = waitedSinceMs > _lastStartMs && !isInNewest;
+            // says nothing about how fast the queue can be, so the measurement starts again. The same holds if no slot
+            // was in use for a while, as when the tasks were paused.
+            var wasEmpty = running <= 1 && atMs - Math.Max(_lastStartMs, _lastEndMs) > MaxGapMs;
+            var wasIdle = (waitedSinceMs > _lastStartMs && !isInNewest) || wasEmpty;
             var isClockSetBack = atMs < _lastStartMs - (MaxSamples * MinSampleMs);
             if (wasIdle || isClockSetBack)
             {
@@ -70,11 +76,12 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     }
 
     /// <param name="isRetried">Whether the attempt has failed, and its run needs another turn.</param>
-    public void NoteEnd(bool isRetried)
+    public void NoteEnd(long atMs, bool isRetried)
     {
         lock (_lock)
         {
             _ends++;
+            _lastEndMs = atMs;
             if (isRetried && _samples.Count > 0)
                 _samples[^1] = _samples[^1] with { Failures = _samples[^1].Failures + 1 };
         }

@@ -1,6 +1,5 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.State.Encodings;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -14,10 +13,7 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class RetryingRuns(
     ITaskReader tasks, ServiceWatch services, QueueBacklogs backlogs, UndoneQuery query, long nowMs)
 {
-    // A bad item has failed so often, and so often while its service was up. A healthy run can fail many times in two
-    // deployments, and then meet a single 502.
     private const int FailuresOfBadItem = 3;
-    private const int FailuresAloneOfBadItem = 2;
 
     private readonly long _lateAfterMs = (long)query.LateAfter.TotalMilliseconds;
     private readonly long _watchedSinceMs = services.WatchedSinceMs;
@@ -81,11 +77,15 @@ internal sealed class RetryingRuns(
         return unsent.RetryTime.IsHalfOverAt(nowMs) || (isOutsideQueue && unsent.Deadline.IsHalfOverAt(nowMs));
     }
 
-    /// <summary>Whether the run keeps failing while others succeed, as an order that breaks the job does.</summary>
+    /// <summary>
+    /// Whether the run keeps failing while others succeed, as an order that breaks the job does. A healthy run can fail
+    /// in two deployments, or twice at a bad instance. So it must have failed alone for longer than such a trouble
+    /// lasts.
+    /// </summary>
     private bool FailsByItself(UnsentRun unsent, RetryNotes notes) =>
         unsent.Run is { Failures: >= FailuresOfBadItem, LastAttempt: { } last }
-        && last.EndMs - unsent.SinceMs >= _lateAfterMs
-        && notes is { FailuresAlone: >= FailuresAloneOfBadItem, WasLastAlone: true };
+        && notes.WasLastAlone
+        && last.EndMs - notes.FirstAloneMs > _lateAfterMs / 2;
 
     /// <summary>
     /// During an upgrade, a member with 0.7 can hold back even the first attempts to an endpoint, and does not report

@@ -23,8 +23,8 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
     private const int MaxNotes = 100_000;
 
     /// <summary>
-    /// An endpoint with fewer recent attempts is also judged by its host. That matters where each task has its own
-    /// path, such as /price/red-shoes.
+    /// An endpoint with fewer recent attempts, or with those of only one task, is judged by its host. That matters
+    /// where each task has its own path, such as /price/red-shoes.
     /// </summary>
     private const int EnoughAttempts = 3;
 
@@ -145,8 +145,9 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
         var quarterMs = QuarterMs;
         lock (_lock)
         {
-            var own = _endpoints.GetValueOrDefault(endpoint)?.Read(nowMs, spanMs, quarterMs) ?? default;
-            if (own.Works || own.Attempts >= EnoughAttempts)
+            var attempts = _endpoints.GetValueOrDefault(endpoint);
+            var own = attempts?.Read(nowMs, spanMs, quarterMs) ?? default;
+            if (own.Works || (own.Attempts >= EnoughAttempts && !attempts!.IsOfOneTask))
                 return own;
             return _hosts.GetValueOrDefault(host)?.Read(nowMs, spanMs, quarterMs) ?? own;
         }
@@ -191,8 +192,8 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
             var host = FindOrAdd(_hosts, hostHash);
             if (isSuccess)
             {
-                CountFailuresAlone(host?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: true);
-                CountFailuresAlone(endpoint?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: false);
+                NoteFailuresAlone(host?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: true, endMs);
+                NoteFailuresAlone(endpoint?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: false, endMs);
                 return;
             }
 
@@ -206,12 +207,12 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
     }
 
     /// <summary>A task without notes has ended since it failed. The caller holds the lock.</summary>
-    private void CountFailuresAlone(TaskId[] tasks, bool isAtHost)
+    private void NoteFailuresAlone(TaskId[] tasks, bool isAtHost, long successMs)
     {
         foreach (var task in tasks)
         {
             if (_notes.TryGetValue(task, out var notes) && notes.IsComparedWithHost == isAtHost)
-                _notes[task] = notes with { FailuresAlone = notes.FailuresAlone + 1, WasLastAlone = true };
+                _notes[task] = notes with { FirstAloneMs = notes.FirstAloneMs ?? successMs, WasLastAlone = true };
         }
     }
 
@@ -238,8 +239,8 @@ internal readonly record struct RetryNotes
     /// <summary>The attempts up to this number went to another URL.</summary>
     public int AttemptsAtFormerUrl { get; init; }
 
-    /// <summary>How often it has failed alone, which means between two successes of other runs.</summary>
-    public int FailuresAlone { get; init; }
+    /// <summary>When it was first seen to fail alone, which means between two successes of other runs.</summary>
+    public long? FirstAloneMs { get; init; }
 
     public bool WasLastAlone { get; init; }
 

@@ -92,21 +92,18 @@ internal sealed class UndoneRuns
 
     /// <summary>
     /// Whether a pause endangers a due run. Without an end, it does after half of the run's time. With an end, it does
-    /// at once if that is too late, and never if it leaves the run late_after to be sent.
+    /// only if that is too late.
     /// </summary>
-    private static bool IsRunningOut(UnsentRun unsent, long untilMs, long nowMs, UndoneQuery query)
+    private static bool IsRunningOut(UnsentRun unsent, long untilMs, long nowMs)
     {
         var isHalfOver = unsent.RetryTime.IsHalfOverAt(nowMs) || unsent.Deadline.IsHalfOverAt(nowMs);
         if (untilMs == 0)
             return isHalfOver;
 
         // Only a failure starts retry.for. Before that, it is just a measure of how long the run can wait.
-        var isRetryTimeLost = unsent.Run is { RetrySinceMs: not 0 } && unsent.RetryTime.IsOverAt(untilMs);
-        if (isRetryTimeLost || unsent.Deadline.IsOverAt(untilMs))
-            return true;
-
-        var sentByMs = Math.Max(untilMs, nowMs) + (long)query.LateAfter.TotalMilliseconds;
-        return isHalfOver && (unsent.RetryTime.IsOverAt(sentByMs) || unsent.Deadline.IsOverAt(sentByMs));
+        var endMs = Math.Max(untilMs, nowMs);
+        var hasFailed = unsent.Run is { RetrySinceMs: not 0 };
+        return unsent.Deadline.IsOverAt(endMs) || (unsent.RetryTime.IsOverAt(endMs) && (hasFailed || isHalfOver));
     }
 
     private static bool IsWanted(UndoneQuery query, in TaskFrame task)
@@ -175,7 +172,7 @@ internal sealed class UndoneRuns
             case Undone.Retrying:
                 return (null, new RetryingRuns(_tasks, _services, _backlogs, query, nowMs).Judge);
             case Undone.Paused:
-                return (null, (in task) => JudgePaused(task, nowMs, query));
+                return (null, (in task) => JudgePaused(task, nowMs, query.Team));
             case Undone.OnLateNode:
                 return (null, new LateNodes(_tasks, query.Slots, nowMs, lateByMs).Judge);
             case Undone.Failed:
@@ -198,9 +195,9 @@ internal sealed class UndoneRuns
     /// Finds a due run whose task is paused. A run in a paused queue counts only for a team that cannot see the queue,
     /// because everybody else gets the problem queue_paused.
     /// </summary>
-    private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, UndoneQuery query)
+    private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
     {
-        var isInForeignQueue = IsPausedAndHiddenFrom(_tasks.Queues.Of(task.Definition), query.Team);
+        var isInForeignQueue = IsPausedAndHiddenFrom(_tasks.Queues.Of(task.Definition), team);
         if (task.Phase != TaskPhase.Paused && !isInForeignQueue)
             return null;
         if (UnsentRun.Find(task) is not { } unsent || unsent.SinceMs > nowMs)
@@ -212,7 +209,7 @@ internal sealed class UndoneRuns
         var untilMs = record.Pause?.UntilMs ?? 0;
         var isByRestore = record.Pause?.By == TaskWords.PausedByRestore;
         var pauseMs = SharedPauses.TimeOf(record);
-        return new(unsent.SinceMs, IsProblem: isInForeignQueue || IsRunningOut(unsent, untilMs, nowMs, query))
+        return new(unsent.SinceMs, IsProblem: isInForeignQueue || IsRunningOut(unsent, untilMs, nowMs))
         {
             Last = unsent.Run?.LastAttempt,
             Note = ResponseValue.OrNull(record.Pause?.Note ?? ""),
