@@ -41,6 +41,17 @@ internal sealed class RetryAlertTests
     }
 
     [Test]
+    public void A_long_job_whose_last_request_got_no_response_is_not_taken_to_be_with_a_worker()
+    {
+        _cluster.World.Target.Shop = static call => (call.Attempt == 1 ? 503 : 0, 10);
+        Create(1, """ "retry":{"max_attempts":2},"async":{"timeout":"2h"} """);
+
+        GoOnTo(700);
+
+        Assert.That(Text(Problems().Single(), "kind"), Is.EqualTo("runs_retrying"));
+    }
+
+    [Test]
     public void A_long_job_whose_workers_keep_dying_alerts_once()
     {
         _cluster.World.Target.Shop = static _ => (202, 10);

@@ -11,6 +11,9 @@ internal sealed record DayPlan(int Seed, int Nodes)
     /// <summary>The timeout of every callback.</summary>
     public const long TimeoutMs = 10_000;
 
+    /// <summary>The heartbeat of every long job.</summary>
+    public const long HeartbeatMs = 60_000;
+
     public static readonly string[] Teams = ["shop/", "pay/"];
 
     public List<TaskGroup> Groups { get; } = [];

@@ -25,12 +25,16 @@ internal sealed record DayRun(TaskGroup Group, string Name, long DueMs, IReadOnl
             var deadlineMs = Group.DeadlineMs > 0 ? DueMs + Group.DeadlineMs : Never;
             if (Calls.Count == 0)
                 return deadlineMs;
+
+            // A worker may have a long job whose request got no response. The run fails when its heartbeat has passed.
+            var mayBeAtWork = Group.JobMs > 0 && Calls[^1].Status == 0;
+            var failedMs = Calls[^1].EndMs + (mayBeAtWork ? DayPlan.HeartbeatMs : 0);
             if (Group.RetryForMs > 0)
-                return Math.Max(Calls[^1].EndMs, Math.Min(deadlineMs, RetriesFromMs + Group.RetryForMs));
+                return Math.Max(failedMs, Math.Min(deadlineMs, RetriesFromMs + Group.RetryForMs));
 
             // The retries of a periodic task also end when its next run is due.
             var nextRunMs = Group.IsPeriodic ? Math.Max(Calls[^1].EndMs, DueMs + TaskGroup.PeriodMs) : Never;
-            return Calls.Count >= Group.MaxAttempts ? Calls[^1].EndMs : nextRunMs;
+            return Calls.Count >= Group.MaxAttempts ? failedMs : nextRunMs;
         }
     }
 

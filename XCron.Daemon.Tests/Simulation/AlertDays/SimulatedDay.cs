@@ -93,7 +93,7 @@ internal sealed class SimulatedDay
         if (group.Queue is { } queue)
             task["queue"] = queue.Name;
         if (group.JobMs > 0)
-            task["async"] = new JsonObject { ["timeout"] = 3600, ["heartbeat"] = 60 };
+            task["async"] = new JsonObject { ["timeout"] = 3600, ["heartbeat"] = DayPlan.HeartbeatMs / 1000 };
         return task.ToJsonString();
     }
 

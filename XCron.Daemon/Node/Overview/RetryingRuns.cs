@@ -53,7 +53,7 @@ internal sealed class RetryingRuns(
 
     /// <summary>A long job that a worker has taken after a failed attempt.</summary>
     private static UndoneRun? FindWithWorker(in TaskFrame task) =>
-        task.IsRunning && task.ToRecord(queue: null).Runs.FindFailing() is { CanExpire: true } run
+        task.IsRunning && task.ToRecord(queue: null).Runs.FindFailing() is { IsConfirmedByWorker: true } run
             ? new(UnsentRun.FailingSinceMs(run), IsProblem: false)
             : null;
 

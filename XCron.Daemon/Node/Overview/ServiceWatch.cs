@@ -114,7 +114,7 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
 
             if (run.HasFailedSince(former))
                 Note(after, former, isSuccess: false, run.LastAttempt!.EndMs);
-            else if (run.CanExpire && !former.CanExpire)
+            else if (run.IsConfirmedByWorker && !former.IsConfirmedByWorker)
                 Note(after, former, isSuccess: true, Math.Max(run.Job!.AcceptedMs, run.Job.LastReportMs));
 
             var isResumed = before.Phase == TaskPhase.Paused && after.Phase != TaskPhase.Paused;

@@ -19,8 +19,8 @@ internal readonly record struct UnsentRun(OpenRun? Run, long SinceMs, TimeLimit 
             null => task.NextDueMs == 0 ? null : Math.Max(task.NextRunMs, task.CreateTimeMs),
             _ when run.Marks.HasFlag(RunMarks.Dismissed) => null,
 
-            // If the request of a long job got no response, a worker may have the run, but xcron still retries it.
-            { IsFailing: true, CanExpire: false } => FailingSinceMs(run),
+            // If the request of a long job got no response, a worker may have the run, but nothing shows that.
+            { IsFailing: true, IsConfirmedByWorker: false } => FailingSinceMs(run),
             { IsWithWorker: true } => null,
             _ => run.ScheduledMs + run.DelayMs,
         };

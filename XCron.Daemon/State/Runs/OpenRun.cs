@@ -207,6 +207,12 @@ internal sealed record OpenRun
     public bool CanExpire => IsWithWorker && RetryAtMs == 0;
 
     /// <summary>
+    /// Whether a 202 or a report shows that a worker has the run. A request without a response only leaves that open.
+    /// </summary>
+    public bool IsConfirmedByWorker =>
+        CanExpire && (LastAttempt is not { } last || last.Attempt != Attempt || Job!.LastReportMs >= last.StartMs);
+
+    /// <summary>
     /// Whether a worker may have the run without having confirmed it, and a pause prevents another attempt.
     /// </summary>
     public bool IsHeldInDoubt => IsWithWorker && IsHeld;
