@@ -335,6 +335,25 @@ internal sealed class CallbackSenderTests
         }
     }
 
+    [TestCase("GET", null, "Cache-Control: no-cache")]
+    [TestCase("GET", "max-age=60", "Cache-Control: max-age=60")]
+    [TestCase("POST", null, "")]
+    public async Task A_get_forbids_caches_unless_the_task_says_otherwise(
+        string method, string? own, string expected, CancellationToken token)
+    {
+        var definition = Sample.OneShot(_target.Url);
+        definition.Method = method;
+        if (own is not null)
+            definition.Headers.Add(new Header { Name = "cache-control", Value = own });
+
+        var serving = _target.ServeAsync(method == "GET" ? 0 : 2, Ok, token);
+        await SendAsync(definition, token);
+
+        var lines = (await serving).Split("\r\n")
+            .Where(static line => line.StartsWith("Cache-Control", StringComparison.OrdinalIgnoreCase));
+        Assert.That(string.Concat(lines), Is.EqualTo(expected));
+    }
+
     [TestCase("204 No Content", true, "")]
     [TestCase("500 Internal Server Error", false, "HTTP 500")]
     [TestCase("304 Not Modified", false, "HTTP 304; redirects are not followed")]

@@ -63,6 +63,8 @@ internal static class CallbackRequest
             headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
         if (!HasHeader(definition, "Accept"))
             headers.TryAddWithoutValidation("Accept", "*/*");
+        if (method == HttpMethod.Get && !HasHeader(definition, "Cache-Control"))
+            ForbidCaches(request);
         if (!HasHeader(definition, "traceparent"))
             headers.TryAddWithoutValidation("traceparent", traceParent);
         if (method != HttpMethod.Get && !HasHeader(definition, "Content-Type"))
@@ -86,6 +88,8 @@ internal static class CallbackRequest
         request.Content?.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
         request.Headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
         request.Headers.TryAddWithoutValidation("Accept", "*/*");
+        if (method == HttpMethod.Get)
+            ForbidCaches(request);
         if (!notice.IsSigned)
             return request;
         var timestamp = (nowMs / 1000).ToString(CultureInfo.InvariantCulture);
@@ -114,6 +118,10 @@ internal static class CallbackRequest
             ? seconds.ToString(CultureInfo.InvariantCulture)
             : string.Create(CultureInfo.InvariantCulture, $"{seconds}.{milliseconds:000}");
     }
+
+    /// <summary>A cache could answer a GET with an earlier success, and the service would never get the call.</summary>
+    private static void ForbidCaches(HttpRequestMessage request) =>
+        request.Headers.TryAddWithoutValidation("Cache-Control", "no-cache");
 
     /// <summary>.NET would send the dot at the end of a name.</summary>
     private static void NameHost(HttpRequestMessage request)
