@@ -18,7 +18,7 @@ internal sealed class ConfigurationErrorsTests
     [TestCase("[cluster]", "1: [cluster] is not a section; there are [peer], [raft], [callback], [alerts], "
         + "[history], [backup], [auth], [auth.oidc], [tls], [log].")]
     [TestCase("[[peer]]", "1: [[peer]] must be written [peer].")]
-    [TestCase("http_port = \"8000\"", "1: http_port is \"8000\"; " + Port)]
+    [TestCase("http_port = \"80a\"", "1: http_port is \"80a\"; " + Port)]
     [TestCase("[backup]\nto = \"${DIR}\"", "2: the variable DIR is empty. Set it, or write $${ for a plain ${.")]
     [TestCase("http_port = 0", "1: http_port is 0; " + Port)]
     [TestCase("http_port = 65536", "1: http_port is 65536; " + Port)]

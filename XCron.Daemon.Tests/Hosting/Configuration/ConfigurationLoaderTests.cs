@@ -230,6 +230,20 @@ internal sealed class ConfigurationLoaderTests
     }
 
     [Test]
+    public void A_number_may_stand_in_quotes()
+    {
+        using var configuration = new LoadedConfiguration().WithFile(
+            """
+            http_port = "8001"
+            callback = { max_concurrent = "1200" }
+            """);
+
+        var options = configuration.Options();
+
+        Assert.That((options.Get(Settings.HttpPort), options.Get(Settings.MaxConcurrent)), Is.EqualTo((8001, 1200)));
+    }
+
+    [Test]
     public void Dotted_keys_and_inline_tables_are_the_same_as_sections()
     {
         using var configuration = new LoadedConfiguration().WithFile(

@@ -44,9 +44,9 @@ internal enum SettingOrigin
 }
 
 /// <summary>
-/// A value as it was written, before it is read as the type of its key. Values in a file have a type: 8000 is not
-/// "8000". Values of the environment and the command line are text that can also be a number, or a list separated by
-/// commas.
+/// A value as it was written, before it is read as the type of its key. Values in a file have a type, but "8000"
+/// can be a number too. Values of the environment and the command line are text that can also be a number, or a
+/// list separated by commas.
 /// </summary>
 internal sealed class RawValue
 {
@@ -66,8 +66,8 @@ internal sealed class RawValue
     /// <summary>The text, or null if this value cannot be text.</summary>
     public string? Text => _text;
 
-    /// <summary>The number as text in invariant form; null if this value cannot be a number.</summary>
-    public string? Number => _number;
+    /// <summary>What to parse as a number, which may be in quotes. Null if this value cannot be one.</summary>
+    public string? Number => _number ?? _text;
 
     /// <summary>The items of the list; null if this value cannot be a list.</summary>
     public IReadOnlyList<RawValue>? Items => _items;

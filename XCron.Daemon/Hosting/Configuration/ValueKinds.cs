@@ -93,8 +93,8 @@ internal static partial class ValueKinds
 
         TimeSpan? Read(RawValue raw)
         {
-            // A reading without a Requirement is valid. The number may be in quotes.
-            if (whole.Read(RawValue.OfNumber(raw.Number ?? raw.Text ?? "")) is { Requirement: null } reading)
+            // A reading without a Requirement is valid.
+            if (whole.Read(raw) is { Requirement: null } reading)
                 return TimeSpan.FromMilliseconds(reading.Value);
             return DurationMs(raw) is { } ms && ms >= min && ms <= max ? TimeSpan.FromMilliseconds((int)ms) : null;
         }
@@ -249,7 +249,7 @@ internal static partial class ValueKinds
             Quote);
 
     private static decimal? SecondsOf(RawValue raw) =>
-        decimal.TryParse(raw.Number ?? raw.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
+        decimal.TryParse(raw.Number, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
             ? seconds
             : DurationMs(raw) / 1000;
 
