@@ -43,6 +43,55 @@ internal sealed class ClockFaultTests
         }
     }
 
+    // As after the sleep of a laptop, whose monotonic clock stands still.
+    [Test]
+    public void A_delay_counts_from_the_new_time_if_all_clocks_have_just_jumped(
+        [Values(1, 3)] int nodes, [Values(0, 2000, 10_100)] int afterMs)
+    {
+        var cluster = SimulatedCluster.Form(3, nodes);
+        foreach (var machine in cluster.World.Machines)
+            Set(cluster, machine, 9 * HourMs);
+        cluster.GoOn(afterMs);
+        var askedMs = cluster.NowMs + (9 * HourMs);
+
+        var create = cluster.Create("+30m", 2);
+        cluster.GoOn(60_000);
+
+        var dueMs = cluster.Leader.Process!.State.Find(create.TaskId)!.NextDueMs;
+        Assert.That(cluster.History.Calls, Is.Empty);
+        Assert.That(dueMs - askedMs - (HourMs / 2), Is.InRange(-1000, 15_000));
+    }
+
+    [Test]
+    public void A_delay_counts_from_the_old_time_if_the_jump_is_taken_back()
+    {
+        var cluster = SimulatedCluster.Form(3, nodes: 1);
+        var askedMs = cluster.NowMs;
+        Set(cluster, cluster.Leader, HourMs);
+
+        var create = cluster.Create("+30m", 2);
+        cluster.GoOn(3000);
+        Set(cluster, cluster.Leader, 0);
+        cluster.GoOn(1000);
+
+        var dueMs = cluster.Leader.Process!.State.Find(create.TaskId)!.NextDueMs;
+        Assert.That(dueMs - askedMs - (HourMs / 2), Is.InRange(0, 4000));
+    }
+
+    [Test]
+    public void A_create_hardly_waits_if_the_others_confirm_the_old_time()
+    {
+        var cluster = SimulatedCluster.Form(3);
+        var askedMs = cluster.NowMs;
+        Set(cluster, cluster.Followers[0], HourMs);
+
+        var create = cluster.Create("+30m", 2, of: cluster.Followers[0]);
+        cluster.GoOn(2000);
+
+        var dueMs = cluster.Leader.Process!.State.Find(create.TaskId)!.NextDueMs;
+        Assert.That(dueMs - askedMs - (HourMs / 2), Is.InRange(0, 2000));
+    }
+
     [Test]
     public void When_the_nodes_start_and_one_is_an_hour_ahead_nothing_is_claimed_early(
         [Values(0, 1)] int wrong, [Values(2, 3)] int started)

@@ -450,6 +450,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Rates = _around.Rates,
             Keys = keys,
             TimeSettled = SettleAsync(),
+            TimeDoubt = new TimeDoubt(_steadyTime, _time),
 
             // An empty node that may belong to another cluster must not tell a client that its task does not exist.
             RefuseAll = () => RefuseUndecided() is { } refusal && _state.IsEmpty ? refusal : null,

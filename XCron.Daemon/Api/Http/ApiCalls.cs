@@ -101,6 +101,7 @@ internal static class ApiCalls
                 PauseTaskOperation.Fields, static scope => new PauseTaskOperation(scope.State, scope.Budget)),
             ServesPrefix = true,
             Codes = ChangeCodes,
+            UsesTime = true,
         });
 
     public static readonly ApiCall ResumeTask = Declare(
@@ -243,6 +244,7 @@ internal static class ApiCalls
                 CalendarJson.Request,
                 static scope => new SetCalendarOperation(scope.State, scope.Settings, scope.Budget)),
             Codes = [ApiCode.Conflict, .. WriteCodes],
+            UsesTime = true,
         });
 
     public static readonly ApiCall DeleteCalendar = Declare(
@@ -300,6 +302,7 @@ internal static class ApiCalls
                 static scope => new ListUpcomingOperation(scope.State, scope.Parts.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType],
+            UsesTime = true,
         });
 
     public static readonly ApiCall ListRuns = Declare(
@@ -340,6 +343,7 @@ internal static class ApiCalls
                 static scope => new PreviewScheduleOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.BadExpression, ApiCode.UnknownTimezone, ApiCode.NoLeader],
+            UsesTime = true,
         });
 
     public static readonly ApiCall Export = Declare(
@@ -595,6 +599,11 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 
     /// <summary>Whether the call computes times of runs from the current time.</summary>
     public bool NeedsTime { get; init; }
+
+    /// <summary>
+    /// Whether its result depends on the current time too, although it must work before the clocks are compared.
+    /// </summary>
+    public bool UsesTime { get; init; }
 
     /// <summary>The codes that the call can return in addition to the common ones.</summary>
     public IReadOnlyList<int> Codes { get; init; } = [];

@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.State;
 using XCron.Daemon.Text.Errors;
 
@@ -25,6 +26,8 @@ internal sealed class ApiEndpoints
         ApiCode.NoLeader,
         NodeRefusals.ClockUnconfirmed,
         ApiReason.NotWritten);
+
+    private static readonly ApiError ClockJumps = new(ApiCode.NoLeader, NodeRefusals.ClockJumps, ApiReason.NotWritten);
 
     private readonly ApiParts _parts;
     private readonly Dictionary<string, Route> _routes;
@@ -95,6 +98,8 @@ internal sealed class ApiEndpoints
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
                 await ResponseWriter.ErrorAsync(context, requestId, NoTime);
+            else if (DoubtFor(route.Call) is { } doubt && !await doubt.AwaitEndAsync(context.RequestAborted))
+                await ResponseWriter.ErrorAsync(context, requestId, ClockJumps);
             else if (_parts.Observers.Audit is { } audit && IsAudited(route.Call, request))
                 await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
             else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
@@ -166,6 +171,10 @@ internal sealed class ApiEndpoints
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return _parts.TimeSettled.IsCompleted;
     }
+
+    /// <summary>Null unless the call depends on the present time, and this node doubts it.</summary>
+    private TimeDoubt? DoubtFor(ApiCall call) =>
+        (call.NeedsTime || call.UsesTime) && _parts.TimeDoubt is { Exists: true } doubt ? doubt : null;
 
     private static bool IsAudited(ApiCall call, HttpRequest request) =>
         call.Role >= ApiRole.Operate && HttpMethods.IsPost(request.Method);

@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
@@ -41,6 +42,9 @@ internal sealed record ApiParts
 
     /// <summary>Completes when this node has compared its clock and its version with those of the others.</summary>
     public required Task TimeSettled { get; init; }
+
+    /// <summary>Null if the clock cannot jump.</summary>
+    public TimeDoubt? TimeDoubt { get; init; }
 
     /// <summary>
     /// The error for every call that needs the cluster, or null. An empty node that may belong to another cluster must

@@ -22,6 +22,10 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     // Only for the applier's thread. Trusted is the last reading from when a node trusted its own clock. Current spans
     // both its newest reading and the trusted one before it.
     private readonly Dictionary<NodeId, (Bounds Trusted, Bounds Current)> _others = [];
+
+    // Only for the applier's thread. How long this process had been running, at least, when each trusted reading was
+    // taken.
+    private readonly Dictionary<NodeId, TimeSpan> _trustedAt = [];
     private TimeSpan _lastHeard;
 
     // Written by the applier's thread. Null while the other nodes that were heard are not a majority.
@@ -97,7 +101,12 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
         var newest = new Bounds(start, start + age);
         var trusted = _others.TryGetValue(other, out var former) ? former.Trusted : newest;
         _others[other] = (isTrusted ? newest : trusted, newest.Including(trusted));
+        if (isTrusted)
+            _trustedAt[other] = _lastHeard - age;
     }
+
+    /// <summary>Whether most members have read a clock that they trust after this timestamp.</summary>
+    public bool IsConfirmedSince(long timestamp) => _agreed?.Confirmed > own.GetElapsedTime(_start, timestamp);
 
     public void Settle() => _settled.TrySetResult();
 
@@ -108,6 +117,9 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
         var heard = _heard = _others.Where(other => membership.Find(other.Key) is not null)
             .Select(static other => other.Value.Current).ToArray();
 
+        var confirmations = _trustedAt.Where(other => membership.Find(other.Key) is not null)
+            .Select(static other => (TimeSpan?)other.Value).OrderDescending();
+
         // Earliest and Latest are the bounds beyond which a majority objects. Four others of five members give 9:00,
         // 9:01, 9:02 and 9:03 as the earliest start. Three of them rule out a start before 9:01, so that is Earliest.
         // Three say that it can have been 9:02 or earlier, so that is Probable.
@@ -115,16 +127,19 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
             heard.Select(static bounds => bounds.Earliest).OrderDescending().ElementAt(majority - 1),
             heard.Select(static bounds => bounds.Earliest).Order().ElementAt(majority - 1),
             heard.Select(static bounds => bounds.Latest).Order().ElementAt(majority - 1),
-            _lastHeard);
+            _lastHeard,
+            Confirmed: confirmations.ElementAtOrDefault(majority - 1));
     }
 
     /// <summary>
     /// When this process started, by the clocks of the majority. A clock that is ahead is set to the probable time,
     /// which assumes that renewals take no time. The latest time would make runs early after a slow renewal.
-    /// LastHeard is how long this process had been running when it last heard another node.
+    /// LastHeard is how long this process had been running when it last heard another node. Confirmed is the same for
+    /// the latest time at which a majority trusted their clocks.
     /// </summary>
     private sealed record Agreement(
-        DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest, TimeSpan LastHeard);
+        DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest, TimeSpan LastHeard,
+        TimeSpan? Confirmed);
 
     /// <summary>What time it was when this process started, by the clock of one node.</summary>
     private sealed record Bounds(DateTimeOffset Earliest, DateTimeOffset Latest)

@@ -27,6 +27,12 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
     private volatile Reading? _beforeSetBack;
     private volatile Reading? _beforeSetAhead;
 
+    // The first reading after the latest large jump forward. Written by any thread that notices it.
+    private volatile Reading? _lastJump;
+
+    /// <summary>What the machine's clock shows, whether that is accepted or not.</summary>
+    public DateTimeOffset MachineNow => machine.GetUtcNow();
+
     /// <summary>Whether the clock has jumped forward and the new time is not accepted yet.</summary>
     public bool HasPendingJump => machine.GetUtcNow() - GetUtcNow() > Tolerance;
 
@@ -46,7 +52,9 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
             // The wait begins with a new jump. It begins again if the clock has jumped once more since then.
             if (believed.Pending is not { } pending || (wall - At(pending, now)).Duration() >= MinStep)
             {
-                _believed = believed with { Pending = new Reading(wall, now) };
+                var jump = new Reading(wall, now);
+                _lastJump = jump;
+                _believed = believed with { Pending = jump };
                 return expected;
             }
 
@@ -65,6 +73,14 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
         if (believed.Pending is not null || ahead.Duration() > Tolerance)
             _believed = new Reading(wall, now);
         return wall;
+    }
+
+    /// <summary>The timestamp at which the latest large jump forward was noticed. Null if there was none.</summary>
+    public long? ReadLastJump()
+    {
+        // Only a reading of the time notices a jump.
+        GetUtcNow();
+        return _lastJump?.Timestamp;
     }
 
     public override long GetTimestamp() => machine.GetTimestamp();

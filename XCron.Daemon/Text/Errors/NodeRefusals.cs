@@ -134,6 +134,10 @@ internal static class NodeRefusals
         "this node has not enough memory for the response; try again, or request less at once",
         "本节点内存不足，无法响应。请重试，或减少一次请求的数量");
 
+    public static readonly Wording ClockJumps = new(
+        "this node's clock keeps jumping, so it does not know the time; nothing was written, try again",
+        "本节点的时钟不断跳变，无法确定当前时间，请重试或改用其他节点");
+
     public static readonly Wording ClockUnconfirmed = new(
         "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
         + "why); nothing was written, try again",
