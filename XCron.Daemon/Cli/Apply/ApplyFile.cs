@@ -154,13 +154,24 @@ internal sealed partial class ApplyFile
         foreach (var (index, item) in ItemsOf(kind).Index())
         {
             _item = Name(kind, index);
-            if (kind == "calendar" && item is FileValue.Table calendar && LacksEnd(calendar))
-                Warnings.Add(new(item.Line, "has no through, so no alert comes when its dates run out", _item));
+            if (kind == "calendar" && item is FileValue.Table calendar)
+                WarnOfCalendar(calendar);
             Write(json.Append(index == 0 ? "" : ","), item, "", depth: 0);
         }
 
         _item = null;
         return $"[{json}]";
+    }
+
+    private void WarnOfCalendar(FileValue.Table calendar)
+    {
+        if (LacksEnd(calendar))
+            Warnings.Add(new(calendar.Line, "has no through, so no alert comes when its dates run out", _item));
+        foreach (var year in (calendar["holiday_cn"] as FileValue.Array)?.Items ?? [])
+        {
+            foreach (var warning in IgnoredColumns.WarningsOfYear(year))
+                Warnings.Add(new(year.Line, warning, _item));
+        }
     }
 
     /// <summary>

@@ -49,7 +49,10 @@ internal static class CalendarQuestion
     private static async Task<string?> ApplyAsync(Invocation cli, JsonObject body, bool isDryRun)
     {
         body["dry_run"] = isDryRun;
-        return (await cli.Api.SendAsync<ApplyResponse>(ApiRequest.Post("apply", body, isRepeatable: true))).Data.Plan;
+
+        // The dry run of setCalendar has shown the warnings.
+        var request = ApiRequest.Post("apply", body, isRepeatable: true) with { IsQuiet = true };
+        return (await cli.Api.SendAsync<ApplyResponse>(request)).Data.Plan;
     }
 
     private static async Task<CalendarResponse?> FindAsync(Invocation cli, string name) =>

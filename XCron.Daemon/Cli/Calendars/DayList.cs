@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;
@@ -18,6 +19,7 @@ internal static partial class DayList
         // In some files, each line is like "New Year 2026-01-01". But if any line begins with its date, one such as
         // "Version 2026-09-01" is no holiday.
         var namesComeFirst = !lines.Any(BeginsWithDate);
+        var ignored = new IgnoredColumns();
         foreach (var (index, line) in lines.Index())
         {
             var parts = line.Split('#', 2);
@@ -30,6 +32,8 @@ internal static partial class DayList
 
             foreach (var entry in entries)
                 file.Add(index + 1, entry.Days, entry.Mark);
+            if (entries is [{ Days: var days }] && file.IsWantedDayOff(days) && CellsOf(parts[0]) is { } cells)
+                ignored.Add(days.First, days.Last, cells);
 
             // Dates in quotes, as in ["2026-10-01", "2026-10-07"], are taken as a list of single days.
             if (MayBeRange(entries) && !entries[0].Words.Contains('"'))
@@ -37,6 +41,21 @@ internal static partial class DayList
             if (parts is [_, var remark] && entries is [{ Mark: DayMark.None }] && DayWords.IsWorkingMark(remark))
                 file.Warn(index + 1, "is a day off, because # begins a remark; for a working day, remove the #");
         }
+
+        if (file.Errors.Count == 0)
+            file.WarnOfFile(ignored.Warnings("column"));
+    }
+
+    /// <summary>The cells beside the date, if the line is a row of a table without a header. Otherwise null.</summary>
+    private static IEnumerable<(string Column, string Value)>? CellsOf(string line)
+    {
+        var separator = TableRow.SeparatorOf(line);
+        var cells = TableRow.Read([line], 0, separator).FirstOrDefault()?.Cells ?? [];
+        var date = Array.FindIndex(cells, static cell => WrittenDates.Only(cell) is not null);
+        if (separator == ' ' || date < 0)
+            return null;
+        return cells.Index().Where(cell => cell.Index != date && !DayWords.IsOffMark(cell.Item))
+            .Select(static cell => ($"{cell.Index + 1}", cell.Item));
     }
 
     private static bool HasWords(string text) => text.Any(char.IsLetterOrDigit);

@@ -1,3 +1,4 @@
+using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;
@@ -167,6 +168,29 @@ internal sealed class DayTable
             NoteCoveredDays();
         else
             WarnOfKinds();
+        if (_file.Errors.Count == 0)
+            WarnOfIgnoredColumns();
+    }
+
+    private void WarnOfIgnoredColumns()
+    {
+        var ignored = new IgnoredColumns();
+        foreach (var (row, days) in _rows)
+        {
+            // In a table of all days, the weekends have no names, and are off whatever a column says.
+            var isUsualWeekend = _file.HasUsualDays && days.IsWeekend;
+            if (isUsualWeekend || !_file.IsWantedDayOff(days))
+                continue;
+            var cells =
+                from cell in row.Cells.Index()
+                let column = _columns.ElementAtOrDefault(cell.Index)
+                where column is null or { Role: ColumnRole.Words or ColumnRole.Region }
+                where !DayWords.IsOffMark(cell.Item)
+                select (column?.Name is [_, ..] name ? name : $"{cell.Index + 1}", cell.Item);
+            ignored.Add(days.First, days.Last, cells);
+        }
+
+        _file.WarnOfFile(ignored.Warnings("column"));
     }
 
     // In Days, false is a working day.

@@ -70,6 +70,10 @@ internal static partial class DayWords
     public static bool IsWorkingMark(string text) => Working().Match(text) is { Success: true } mark
         && !text.Remove(mark.Index, mark.Length).Any(static sign => char.IsLetterOrDigit(sign) && sign != '日');
 
+    /// <summary>Whether the text says "day off", and nothing else.</summary>
+    public static bool IsOffMark(string text) =>
+        Off().Match(text) is { Success: true } mark && mark.Length == text.Length;
+
     /// <summary>Returns why the text must not be taken as a mark or a name, or null.</summary>
     public static string? Refusal(string text, DaySpan days)
     {

@@ -135,6 +135,12 @@ internal sealed class DaysFile
 
     public void Warn(int line, string message) => Warnings.Add(new(line, message));
 
+    public void WarnOfFile(IEnumerable<string> messages) =>
+        Warnings.AddRange(messages.Select(static message => new FileProblem(WholeFile, message)));
+
+    /// <summary>Whether the first day is wanted, and is a day off.</summary>
+    public bool IsWantedDayOff(DaySpan days) => Wants(days) && Days.GetValueOrDefault(days.First);
+
     /// <summary>Reads a yearly file of holiday-cn as the API would. Returns the error, or null.</summary>
     private static string? RefusalOf(string year, CalendarJson read) =>
         read.Read(Encoding.UTF8.GetBytes($$"""{"name": "file", "holiday_cn": [{{year}}]}"""))?.Message;
@@ -205,6 +211,7 @@ internal sealed class DaysFile
         Through = read.Through;
         foreach (var (date, isOff) in read.ListedDays)
             Add(WholeFile, new(date), isOff ? DayMark.Off : DayMark.Working);
+        WarnOfFile(IgnoredColumns.WarningsOfYear(JsonFile.Read(text, [])));
         if (Through is null)
             Warn(WholeFile, "has no days, because the holidays of its year are not published yet");
     }

@@ -37,6 +37,8 @@ internal sealed partial class IcsComponent(int line, string name)
 
     public List<IcsComponent> Children { get; } = [];
 
+    public IReadOnlyList<IcsProperty> Properties => _properties;
+
     public IcsProperty? this[string property] => All(property).FirstOrDefault();
 
     public static bool Begins(string text) =>

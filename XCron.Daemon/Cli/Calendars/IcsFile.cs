@@ -19,6 +19,13 @@ internal sealed partial class IcsFile
     private const int MaxNamed = 10;
     private const string AppleMark = "X-APPLE-SPECIAL-DAY";
 
+    /// <summary>The properties that xcron reads, and those that only say where an event comes from.</summary>
+    private static readonly string[] KnownProperties =
+    [
+        "DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "UID", "SEQUENCE", "DTSTAMP",
+        "CREATED", "LAST-MODIFIED", "URL", AppleMark,
+    ];
+
     private readonly DaysFile _file;
     private readonly (IcsComponent Source, IcsEvent Dates)[] _events;
 
@@ -29,6 +36,7 @@ internal sealed partial class IcsFile
     private readonly ILookup<string?, DateOnly> _replaced;
     private readonly List<(string Remark, IcsComponent Event)> _remarks = [];
     private readonly SortedSet<int> _yearsOfSingleEvents = [];
+    private readonly List<(IcsComponent Event, DaySpan Days)> _daysOff = [];
 
     // Whether the file marks its days off. Events without a mark are then no days off. For example, Apple's calendar
     // for China also has festivals and solar terms.
@@ -188,12 +196,28 @@ internal sealed partial class IcsFile
             _file.Warn(0, $"has events that {events.Key}: {named}");
         }
 
+        WarnOfIgnoredProperties();
+
         // DTEND should be the day after an event. If some events end at their start, the publisher may mean the last
         // day instead. The other events would then be read one day too short.
         if (_events.Any(static one => one.Dates.EndsAtItsStart)
             && _events.FirstOrDefault(static one => one.Source["DTEND"] is not null && !one.Dates.EndsAtItsStart).Source
                 is { } other)
             _file.Warn(other.Line, "DTEND is read as the day after the event, but other events end at their DTSTART");
+    }
+
+    private void WarnOfIgnoredProperties()
+    {
+        var knowsAllKinds = _daysOff.TrueForAll(static one => DayKinds.Of(KindsOf(one.Event)) != DayKind.Unknown);
+        string[] known = knowsAllKinds ? [.. KnownProperties, "CATEGORIES", "DESCRIPTION"] : KnownProperties;
+        var ignored = new IgnoredColumns();
+        foreach (var (source, days) in _daysOff)
+        {
+            var unknown = source.Properties.Where(property => !known.Contains(property.Name));
+            ignored.Add(days.First, days.Last, unknown.Select(static one => (one.Name, one.Text.Split('\n')[0])));
+        }
+
+        _file.WarnOfFile(ignored.Warnings("property", namesColumn: "SUMMARY"));
     }
 
     /// <summary>
@@ -231,6 +255,8 @@ internal sealed partial class IcsFile
 
         if (mark == DayMark.None && (kind == DayKind.Sector || IsRegional(source, kind)))
             _remarks.Add(("count as days off, although some regions or employers work", source));
+        else if (mark != DayMark.Working && Wants(dates))
+            _daysOff.Add((source, days));
         if (!dates.Repeats && key.Date is null)
             _yearsOfSingleEvents.Add(days.First.Year);
 

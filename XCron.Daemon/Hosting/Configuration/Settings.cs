@@ -62,7 +62,8 @@ internal static class Settings
 
     public static readonly TypedKey<string> DefaultTimezone = Add("default_timezone", "", ValueKinds.TimeZoneName(),
         "The time zone of periodic tasks without a timezone, such as \"Asia/Shanghai\". Empty: the time zone of the "
-        + "machine. Existing tasks keep their time zone, so a change affects only new tasks.");
+        + "machine. After a change, an existing task keeps its time zone until an apply or a replace declares it "
+        + "without a timezone. That moves it to the new zone.");
 
     public static readonly TypedKey<TimeSpan> RequestTimeout = Add(
         "request_timeout", TimeSpan.FromSeconds(3), ValueKinds.Seconds(0.1m, 60),

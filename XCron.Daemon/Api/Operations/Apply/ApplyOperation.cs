@@ -1,4 +1,5 @@
 using XCron.Daemon.Api.Operations.Calendars;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
@@ -90,14 +91,15 @@ internal sealed class ApplyOperation(
     /// <summary>Returns null if the state has changed before the batch was applied.</summary>
     private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
     {
-        using var plan = new ApplyPlan(state, settings.Slots);
+        using var plan = new ApplyPlan(state, settings.Slots, request.Set);
         plan.AddCalendars(request);
         plan.AddQueues(request);
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
         using var memory = new MemoryReservation(budget);
         var growthBytes = tasks.AddSteps();
         var noMemory = memory.AddAll(growthBytes);
-        plan.ReportCalendarUpdates(new CalendarForecast(state, settings), tasks.Rescheduled);
+        var forecast = new CalendarForecast(state, settings) { IsDeclared = name => plan.Lists(ApplyItem.Task, name) };
+        plan.ReportCalendarUpdates(forecast, tasks.Rescheduled);
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
             return new ApiResult<ApplyResponse>(response, wrong);

@@ -2,6 +2,7 @@ using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Api.Operations.Effects;
+using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Node.Firing;
@@ -29,11 +30,13 @@ internal sealed class ApplyPlan : IDisposable
     private readonly List<(ApplyItem Item, StoredCalendar Before, StoredCalendar After)> _updatedCalendars = [];
     private readonly BatchCheck _check;
     private readonly SlotLimits _slots;
+    private readonly DeclaringSets _otherSets;
 
-    public ApplyPlan(StateAccess state, SlotLimits slots)
+    public ApplyPlan(StateAccess state, SlotLimits slots, string set)
     {
         State = state;
         _slots = slots;
+        _otherSets = new DeclaringSets(state, set);
         _check = new BatchCheck(state.Tasks);
         foreach (var calendar in state.Tasks.Calendars.All)
             Calendars.Put(calendar);
@@ -116,7 +119,7 @@ internal sealed class ApplyPlan : IDisposable
         {
             var change = FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message));
             Report.Add(change with { Effect = forecast.Of(before, after, rescheduled, out var warnings) });
-            Report.WarnOfEffects(item, warnings);
+            Report.WarnOfEffects(item, [.. _otherSets.OfCalendar(before.Message, after.Message), .. warnings]);
         }
     }
 
@@ -146,6 +149,7 @@ internal sealed class ApplyPlan : IDisposable
             }
 
             AddOrRefuse(item, new TaskCommand { SetQueue = queue });
+            Report.WarnOfEffects(item, _otherSets.OfQueue(queue.Name, before, after));
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after))
                 : FieldValues.Update(item, Values.Of(before), Values.Of(after)));

@@ -143,6 +143,9 @@ internal sealed class ApplyTaskPlanner
             _plan.Report.WarnOfEffects(item, effects.Of(task));
         }
 
+        foreach (var (item, task) in _tasks.Values.Where(static planned => planned.Task.Steps.Count == 0))
+            _plan.Report.Warn(item, effects.OfDefaults(task));
+
         return bytes;
     }
 
@@ -222,6 +225,7 @@ internal sealed class ApplyTaskPlanner
     private void PlanItem(ReadTask read)
     {
         var (item, task, record, _, errors) = read;
+        var defaults = TakenDefaults.Of(in task);
         PlannedTask? planned = null;
         if (errors.Count == 0)
         {
@@ -246,7 +250,7 @@ internal sealed class ApplyTaskPlanner
 
         errors.ForEach(error => _plan.Report.Refuse(item, error));
         if (planned is not null && errors.Count == 0)
-            Accept(read, planned);
+            Accept(read, planned with { Defaults = defaults });
     }
 
     /// <summary>Keeps a valid task, and makes the batch expect it to be as it was read.</summary>

@@ -7,6 +7,7 @@ using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
@@ -28,10 +29,13 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     private readonly DuePlanner _due = new(settings.MisfireThreshold, settings.ExpireAtMs);
     private readonly ScheduleCache _schedules = new();
 
+    /// <summary>Whether the request declares a task. Its own item then warns of the periods that are dropped.</summary>
+    public Func<string, bool> IsDeclared { get; init; } = static _ => false;
+
     /// <param name="before">The stored calendar.</param>
     /// <param name="after">The calendar that replaces it.</param>
     /// <param name="leftOut">Tasks that the same request deletes or gives another schedule.</param>
-    /// <param name="warnings">The warnings about tasks with done_within, such as a lost run.</param>
+    /// <param name="warnings">The warnings about tasks, such as a lost run or one that starts at once.</param>
     public CalendarEffect Of(
         StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut, out Wording[] warnings)
     {
@@ -80,9 +84,15 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 continue;
 
             affected++;
+            if (!IsDeclared(task.Definition.Name))
+                found.Add(DroppedPeriods.OfChange(task, before, after, _nowMs));
             var runsNowMs = NewlyDueMs(old, next, terms);
             if (runsNowMs != 0)
+            {
                 runsNow++;
+                found.Add([OfRunAtOnce(task, planner.Zone.DateOf(runsNowMs), before)]);
+            }
+
             var shown = runsNowMs != 0 ? startingNow : others;
             if (shown.Count < MaxTasks)
                 shown.Add(Present(task, differences, runsNowMs));
@@ -104,6 +114,11 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         table.Put(calendar);
         return table;
     }
+
+    private static Wording OfRunAtOnce(TaskRecord task, DateOnly day, StoredCalendar before) =>
+        before.Days.IsWorkingDay(day)
+            ? PlanWarnings.MovesRunToPast(day, DebtWarnings.NameOf(task))
+            : PlanWarnings.ReopensDay(day, DebtWarnings.NameOf(task));
 
     private static AffectedTask Present(TaskRecord task, RunDifferences differences, long runsNowMs)
     {

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
@@ -30,6 +31,7 @@ internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settin
         var after = new StoredCalendar(request.Calendar);
         Wording[] warnings = [];
         var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, [], out warnings);
+        warnings = [.. new DeclaringSets(state).OfCalendar(before?.Message, after.Message), .. warnings];
         if (!request.IsDryRun)
         {
             var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeCalendar(request.Calendar));

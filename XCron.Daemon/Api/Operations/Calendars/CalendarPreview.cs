@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
@@ -46,6 +47,8 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
     public Wording? Warning(long lastRunMs) => parsed.Zone.DateOf(lastRunMs) > calendar.Through
         ? ChangeWarnings.CalendarEnds(calendar.Name, calendar.Through)
         : null;
+
+    public Wording[] OfDroppedPeriods(long afterMs) => DroppedPeriods.Of(parsed, terms, calendar, afterMs);
 
     /// <summary>The dates on which the expression alone is due, each once.</summary>
     private IEnumerable<DateOnly> DueDates(long afterMs)

@@ -76,7 +76,7 @@ internal sealed class ChangeEffects
     }
 
     /// <summary>Returns the warnings for a new task that replaces no other task. It may already be stored.</summary>
-    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition)
+    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition, TakenDefaults defaults)
     {
         if (definition.Type != TaskType.Periodic)
             return [];
@@ -88,13 +88,16 @@ internal sealed class ChangeEffects
         var ofNeeds = needsOrIsNeeded
             ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Created(id, definition), state.Guard)
             : [];
-        return [.. ofPastStart, .. ofPause, .. ofNeeds];
+        var ofDayOff = defaults.DayOff && state.Tasks.Find(id) is { } task
+            ? DroppedPeriods.Of(task, state.Tasks.Calendars, state.NowMs)
+            : [];
+        return [.. ofPastStart, .. ofPause, .. ofNeeds, .. ofDayOff];
     }
 
     /// <summary>Call this for each task of the request, and for a task's new predecessor before the task.</summary>
     public Wording[] Of(PlannedTask change)
     {
-        List<Wording> warnings = [];
+        List<Wording> warnings = [.. OfDefaults(change)];
         var wasPausedFollower = change.Before is { IsFollower: true, Phase: TaskPhase.Paused };
         if (change.IsPaused && !wasPausedFollower)
             warnings.AddRange(OfPaused(change.After!.Definition));
@@ -136,6 +139,16 @@ internal sealed class ChangeEffects
         }
 
         return [.. warnings];
+    }
+
+    /// <summary>The part of <see cref="Of"/> that is about what the request leaves to a default.</summary>
+    public IEnumerable<Wording> OfDefaults(PlannedTask change)
+    {
+        var ofZone = change is { Defaults.Timezone: true, Before: { } before }
+            ? DefaultZone.WarningsOf(before, change.After!)
+            : [];
+        var ofDayOff = change.Defaults.DayOff ? DroppedPeriods.Of(change.After!, _calendars, _state.NowMs) : [];
+        return [.. ofZone, .. ofDayOff];
     }
 
     /// <summary>The part of <see cref="Of"/> that depends only on when the runs are due.</summary>

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
@@ -10,6 +11,7 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -38,8 +40,11 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
     {
         if (caller.Role >= ApiRole.Write)
         {
+            var before = state.FindQueue(request.Name)?.Limits;
+            var after = QueueHandlers.LimitsAfter(request, before);
+            var ofSets = new DeclaringSets(state).OfQueue(request.Name, before, after);
             var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeQueue(request));
-            return await AnswerAsync(request, outcome, caller);
+            return await AnswerAsync(request, outcome, ofSets, caller);
         }
 
         // A lower role may only pause or resume a queue that exists.
@@ -69,10 +74,11 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Batch = batch }.ToByteArray());
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        return await AnswerAsync(request, outcome, caller);
+        return await AnswerAsync(request, outcome, ofSets: [], caller);
     }
 
-    private async Task<ApiResult<QueueResponse>> AnswerAsync(SetQueue request, ProposeOutcome outcome, ICaller caller)
+    private async Task<ApiResult<QueueResponse>> AnswerAsync(
+        SetQueue request, ProposeOutcome outcome, Wording[] ofSets, ICaller caller)
     {
         if (state.ErrorOf(outcome, default) is { } error)
             return error;
@@ -81,7 +87,7 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
 
         // This node has applied the command, so the queue exists unless another command has deleted it since.
         var warnings = SlotWarnings.OfQueue(settings.Slots, (int)request.MaxConcurrent);
-        return ResponseOf(request.Name) with { Warnings = warnings };
+        return ResponseOf(request.Name) with { Warnings = [.. warnings, .. ofSets] };
     }
 
     /// <summary>A queue that has been deleted in the meantime is shown as empty and without limits.</summary>

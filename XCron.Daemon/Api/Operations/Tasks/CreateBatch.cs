@@ -1,5 +1,6 @@
 using System.Buffers;
 using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Commands;
@@ -18,6 +19,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
 
     // The indexes in the command of the named tasks whose request has the field retry, in ascending order.
     private List<int>? _withRetry;
+
+    // By the index in the command. Only for periodic tasks.
+    private Dictionary<int, TakenDefaults>? _defaults;
 
     public int Count { get; private set; }
 
@@ -71,8 +75,16 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
         {
             _refused ??= [];
             _refused.Add(new(index, error, copy));
+            return;
         }
-        else if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
+
+        if (!task.IsOneShot)
+        {
+            _defaults ??= [];
+            _defaults[index - Refused.Count] = TakenDefaults.Of(in task);
+        }
+
+        if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
         {
             _withRetry ??= [];
             _withRetry.Add(index - Refused.Count);
@@ -84,6 +96,8 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     /// changed, so a repeated create does not compare that field.
     /// </summary>
     public bool HasRetry(int indexInCommand) => _withRetry?.BinarySearch(indexInCommand) >= 0;
+
+    public TakenDefaults DefaultsOf(int indexInCommand) => _defaults?.GetValueOrDefault(indexInCommand) ?? default;
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>
     /// <param name="written">The outcomes of the tasks in the command.</param>

@@ -103,6 +103,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         if (times.Count == 0 && parsed.Schedule is not (AfterSchedule or ManualSchedule))
             return new ApiError(ApiCode.BadExpression, ScheduleRefusals.NeverAgain);
 
+        var ofDayOff = values[TaskFields.DayOff.Name] is null ? calendar?.OfDroppedPeriods(afterMs) : null;
         response = new PreviewResponse
         {
             Times = times.Select(static timeMs => new Moment(timeMs)),
@@ -115,6 +116,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             [
                 .. new[] { ambiguity?.Warning, LongStep.FindWarning(format), calendar?.Warning(times[^1]) }
                     .OfType<Wording>(),
+                .. ofDayOff ?? [],
             ],
         };
         return null;

@@ -52,16 +52,23 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             var holder = outcome.IsNameTaken ? state.Tasks.Find(outcome.Task) : null;
             var isRepeated = holder is not null && SameDefinition.Is(
                 entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs, batch.HasRetry(index));
+            var defaults = batch.DefaultsOf(index);
             if (isRepeated)
                 outcome = CreateOutcome.OfExisting(holder!.Id);
+            else if (holder is not null && defaults.Timezone)
+                outcome = ExplainZone(outcome, entry.Definition, entry.CreateTimeMs, holder);
             else if (outcome.Unexplained == ResultCode.BreaksOrder)
                 outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
             else if (outcome.Unexplained != 0)
                 outcome = CreateOutcome.Of(StateErrors.ErrorWithoutState(outcome.Unexplained, entry.Definition)!);
-            outcomes[index] = outcome.WithWarnings(state, warningLog, entry.Definition);
+            outcomes[index] = outcome.WithWarnings(state, warningLog, entry.Definition, defaults);
             index++;
         }
     }
+
+    private static CreateOutcome ExplainZone(
+        CreateOutcome nameTaken, EncodedDefinition create, long createTimeMs, TaskRecord holder) =>
+        nameTaken with { Error = DefaultZone.ErrorOf(create, createTimeMs, holder) ?? nameTaken.Error };
 
     private static string? NameIn(ReadOnlyMemory<byte> json)
     {

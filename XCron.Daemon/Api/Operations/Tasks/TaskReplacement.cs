@@ -128,11 +128,13 @@ internal sealed class TaskReplacement(
         TaskValidator.CompleteType(ref task);
         name = task.Text(TaskFields.Name);
         var nowMs = state.NowMs;
+        var defaults = TakenDefaults.Of(in task);
         var error = state.Tasks.FindHolder(name) is { } record
             ? PlanForExisting(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, former: null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
+        planned = planned with { Defaults = defaults };
         var code = new BatchCheck(state.Tasks).Next(planned.Steps[0]);
         return StateErrors.ErrorWithoutState(code, planned.Definition.Span)
             ?? OrderFaults.Refuse(state, planned.Before, planned.Definition.Span);
