@@ -208,7 +208,8 @@ internal sealed partial class IcsFile
 
     private void WarnOfIgnoredProperties()
     {
-        var knowsAllKinds = _daysOff.TrueForAll(static one => DayKinds.Of(KindsOf(one.Event)) != DayKind.Unknown);
+        var knowsAllKinds = _daysOff.Select(static one => KindsOf(one.Event))
+            .All(static labels => labels is [""] || DayKinds.Of(labels) != DayKind.Unknown);
         string[] known = knowsAllKinds ? [.. KnownProperties, "CATEGORIES", "DESCRIPTION"] : KnownProperties;
         var ignored = new IgnoredColumns();
         foreach (var (source, days) in _daysOff)

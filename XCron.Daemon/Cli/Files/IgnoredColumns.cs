@@ -1,4 +1,3 @@
-using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;

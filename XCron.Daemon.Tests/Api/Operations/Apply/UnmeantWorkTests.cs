@@ -111,8 +111,9 @@ internal sealed class UnmeantWorkTests
     public async Task Without_an_entry_in_the_journal_the_warning_says_that_xcron_cannot_know()
     {
         await _world.DoAsync("apply", WithQueue("pay", 2));
-        foreach (var entry in _world.Tasks.Journal.Entries)
-            _world.Tasks.Journal.Remove(entry);
+        var journal = _world.Parts.State.Tasks.Journal;
+        foreach (var entry in journal.Entries)
+            journal.Remove(entry);
 
         var data = await _world.DoAsync("setQueue", """{"name": "t/bank", "max_concurrent": 5}""");
 
@@ -120,12 +121,12 @@ internal sealed class UnmeantWorkTests
     }
 
     [Test]
-    public async Task An_import_declares_nothing([Values("export", "backup")] string call)
+    public async Task A_restore_declares_nothing()
     {
         await _world.DoAsync("setQueue", """{"name": "t/bank"}""");
         await _world.ApplyAsync("", Item("a", Monthly, "\"queue\": \"t/bank\""));
         using var other = new JobWorld();
-        await other.DoAsync("import", await _world.BackupAsync(call));
+        await other.DoAsync("import", await _world.BackupAsync());
 
         var data = await other.DoAsync("setQueue", """{"name": "t/bank", "max_concurrent": 5}""");
 

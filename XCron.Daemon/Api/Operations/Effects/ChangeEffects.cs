@@ -76,7 +76,7 @@ internal sealed class ChangeEffects
     }
 
     /// <summary>Returns the warnings for a new task that replaces no other task. It may already be stored.</summary>
-    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition, TakenDefaults defaults)
+    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition)
     {
         if (definition.Type != TaskType.Periodic)
             return [];
@@ -88,10 +88,7 @@ internal sealed class ChangeEffects
         var ofNeeds = needsOrIsNeeded
             ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Created(id, definition), state.Guard)
             : [];
-        var ofDayOff = defaults.DayOff && state.Tasks.Find(id) is { } task
-            ? DroppedPeriods.Of(task, state.Tasks.Calendars, state.NowMs)
-            : [];
-        return [.. ofPastStart, .. ofPause, .. ofNeeds, .. ofDayOff];
+        return [.. ofPastStart, .. ofPause, .. ofNeeds];
     }
 
     /// <summary>Call this for each task of the request, and for a task's new predecessor before the task.</summary>
@@ -147,7 +144,9 @@ internal sealed class ChangeEffects
         var ofZone = change is { Defaults.Timezone: true, Before: { } before }
             ? DefaultZone.WarningsOf(before, change.After!)
             : [];
-        var ofDayOff = change.Defaults.DayOff ? DroppedPeriods.Of(change.After!, _calendars, _state.NowMs) : [];
+        var ofDayOff = change is { Defaults.DayOff: true, After: { IsFinished: false } after }
+            ? DroppedPeriods.Of(after.Definition, after.NextDueMs, _calendars, _state.NowMs)
+            : [];
         return [.. ofZone, .. ofDayOff];
     }
 

@@ -69,15 +69,14 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// Adds the warnings about the task's definition. For a new task, it also logs them. For an existing task, it also
     /// adds the task's state.
     /// </summary>
-    public CreateOutcome WithWarnings(
-        StateAccess state, WarningLog warningLog, EncodedDefinition definition, TakenDefaults defaults = default)
+    public CreateOutcome WithWarnings(StateAccess state, WarningLog warningLog, EncodedDefinition definition)
     {
         if (Error is not null)
             return this;
         if (!IsExisting)
         {
             var own = warningLog.Report(Task, definition);
-            var effects = ChangeEffects.OfCreate(state, Task, definition, defaults);
+            var effects = ChangeEffects.OfCreate(state, Task, definition);
             return this with { Warnings = effects.Length == 0 ? own : [.. own, .. effects] };
         }
 

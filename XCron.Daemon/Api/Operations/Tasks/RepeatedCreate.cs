@@ -61,7 +61,14 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
                 outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
             else if (outcome.Unexplained != 0)
                 outcome = CreateOutcome.Of(StateErrors.ErrorWithoutState(outcome.Unexplained, entry.Definition)!);
-            outcomes[index] = outcome.WithWarnings(state, warningLog, entry.Definition, defaults);
+            outcome = outcome.WithWarnings(state, warningLog, entry.Definition);
+            if (defaults.DayOff && outcome.Warnings is { } warnings)
+            {
+                var dropped = DroppedPeriods.Of(entry.Definition, entry.FirstDueMs, state.Tasks.Calendars, state.NowMs);
+                outcome = outcome with { Warnings = [.. warnings, .. dropped] };
+            }
+
+            outcomes[index] = outcome;
             index++;
         }
     }

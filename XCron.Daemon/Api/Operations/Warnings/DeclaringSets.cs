@@ -89,6 +89,9 @@ internal sealed class DeclaringSets(StateAccess state, string? ownSet = null)
     /// <summary>The present set of a task that the same call has created or updated. Empty if there is none.</summary>
     private string SetThatMade(ChangeEntry change)
     {
+        // A backup does not say which entries belong to one call.
+        if (change.Call == 0)
+            return "";
         var sets =
             from entry in EntriesByCall[change.Call].Select(static stored => stored.Decode())
             where entry.TimeMs == change.TimeMs && entry.Kind == ChangeKind.Task && IsDeclarative(entry)

@@ -15,6 +15,9 @@ internal static class DefaultZone
     /// <summary>For an apply or a replace, which gives the task the default.</summary>
     public static Wording[] WarningsOf(TaskRecord before, TaskRecord after)
     {
+        // A follower has the zone of its chain.
+        if (before.Definition.After is not null || after.Definition.After is not null)
+            return [];
         var storedZone = TaskDraft.Decode(before.DefinitionBytes).Text(TaskFields.Timezone);
         var zone = TaskDraft.Decode(after.DefinitionBytes).Text(TaskFields.Timezone);
         var keepsZone = zone == storedZone || before.Definition.Type != after.Definition.Type;

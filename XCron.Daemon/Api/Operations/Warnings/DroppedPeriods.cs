@@ -24,8 +24,10 @@ internal static class DroppedPeriods
     private const long DayMs = 24 * 60 * 60 * 1000;
 
     /// <summary>For a task whose request has not chosen day_off.</summary>
-    public static Wording[] Of(TaskRecord task, CalendarTable calendars, long nowMs) =>
-        calendars.Of(task) is { } calendar ? Find(task, calendar, before: null, nowMs) : [];
+    public static Wording[] Of(EncodedDefinition task, long nextDueMs, CalendarTable calendars, long nowMs) =>
+        task.Calendar is { } terms && calendars.Find(terms.Name) is { } calendar
+            ? Find(task, nextDueMs, calendar, before: null, nowMs)
+            : [];
 
     /// <summary>For the preview of a schedule without day_off.</summary>
     public static Wording[] Of(
@@ -34,16 +36,19 @@ internal static class DroppedPeriods
 
     /// <summary>For a change of the task's calendar. Periods that were dropped before it are not named.</summary>
     public static Wording[] OfChange(TaskRecord task, StoredCalendar before, StoredCalendar after, long nowMs) =>
-        [.. Find(task, after, before, nowMs).Select(warning => FieldRefusals.At(DebtWarnings.NameOf(task), warning))];
+        Array.ConvertAll(
+            Find(task.Definition, task.NextDueMs, after, before, nowMs),
+            warning => FieldRefusals.At(DebtWarnings.NameOf(task), warning));
 
-    private static Wording[] Find(TaskRecord task, StoredCalendar calendar, StoredCalendar? before, long nowMs)
+    private static Wording[] Find(
+        EncodedDefinition task, long nextDueMs, StoredCalendar calendar, StoredCalendar? before, long nowMs)
     {
-        if (task.IsFinished || task.Definition.Calendar is not { MovesRuns: false } terms)
+        if (task.Calendar is not { MovesRuns: false } terms)
             return [];
 
         // An interval counts from the next due time.
-        var fields = TaskDraft.Decode(task.DefinitionBytes);
-        var parse = ScheduleParser.Parse(task.Definition.Format, fields.Text(TaskFields.Timezone), task.NextDueMs);
+        var fields = TaskDraft.Decode(task.Bytes.ToArray());
+        var parse = ScheduleParser.Parse(task.Format, fields.Text(TaskFields.Timezone), nextDueMs);
         if (parse is not ScheduleParse.Parsed parsed)
             return [];
 
