@@ -35,6 +35,7 @@ internal sealed class IgnoredColumnsTests
     [TestCase("date,name\n2027-01-01,New Year\n2027-02-08,Spring\n2027-02-09,\n2027-02-10,", 0)]
     [TestCase("date,name\n2027-01-01,New Year\n2027-02-08,Spring\n2027-02-09,Spring", 0)]
     [TestCase("date,name,kind\n2027-01-01,元旦,休\n2027-02-07,春节,班\n2027-02-08,春节,休\n2027-05-03,五一,", 0)]
+    [TestCase("date,Tag\n2027-01-01,Fr\n2027-03-26,FR\n2027-05-03,Mo\n2027-08-30,Mo.\n2027-12-24,Fr", 0)]
     [TestCase("2027-01-01\n2027-01-18 King, Jr. Day\n2027-12-25 Christmas Day", 0)]
     public void Small_files_are_judged_too(string text, int warnings) =>
         Assert.That(new DaysFile(text).Warnings, Has.Count.EqualTo(warnings));

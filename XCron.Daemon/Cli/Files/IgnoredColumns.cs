@@ -23,6 +23,9 @@ internal sealed class IgnoredColumns
 
     private readonly List<Row> _rows = [];
 
+    // People type one value in several ways, such as "Mon", "MON" and "Mon.". The first spelling stands for all.
+    private readonly Dictionary<string, string> _spellings = new(StringComparer.OrdinalIgnoreCase);
+
     /// <summary>For a yearly file of holiday-cn, in which the fields of a day are the columns.</summary>
     public static IEnumerable<string> WarningsOfYear(FileValue file)
     {
@@ -41,9 +44,10 @@ internal sealed class IgnoredColumns
     /// <summary>Adds a row that counts as days off, with the cells that xcron does not read.</summary>
     public void Add(DateOnly first, DateOnly last, IEnumerable<(string Column, string Value)> cells)
     {
-        var filled = cells.Where(static cell => cell.Value.Length > 0).ToLookup(static cell => cell.Column);
-        _rows.Add(new Row(first, last, filled.ToDictionary(
-            static column => column.Key, static column => string.Join(", ", column.Select(cell => cell.Value)))));
+        var filled = cells.Where(static cell => cell.Value.Length > 0)
+            .GroupBy(static cell => cell.Column, static cell => cell.Value)
+            .ToDictionary(static column => column.Key, values => FirstSpellingOf(string.Join(", ", values)));
+        _rows.Add(new Row(first, last, filled));
     }
 
     /// <param name="noun">What the format calls a column.</param>
@@ -75,6 +79,13 @@ internal sealed class IgnoredColumns
         return $"{value} in {Words.Count(rows.Count(), "row")} ({dates}{more})";
     }
 
+    private string FirstSpellingOf(string value)
+    {
+        var key = value.TrimEnd('.');
+        _spellings.TryAdd(key, value);
+        return _spellings[key];
+    }
+
     private bool MayBeKind(string column, string? names)
     {
         // Some tables name only the first day of a holiday.
@@ -90,7 +101,8 @@ internal sealed class IgnoredColumns
     private bool ContinuesHoliday(int index) =>
         index > 0 && _rows[index].First.DayNumber - _rows[index - 1].Last.DayNumber <= MaxStepDays;
 
-    private int CountValues(string column) => _rows.Where(row => row.Has(column)).DistinctBy(row => row[column]).Count();
+    private int CountValues(string column) =>
+        _rows.Where(row => row.Has(column)).DistinctBy(row => row[column]).Count();
 
     /// <summary>
     /// Whether more than a third of the rows have a value that comes back in another season. A few names do so too,
