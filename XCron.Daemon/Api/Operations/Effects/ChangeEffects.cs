@@ -94,7 +94,7 @@ internal sealed class ChangeEffects
     /// <summary>Call this for each task of the request, and for a task's new predecessor before the task.</summary>
     public Wording[] Of(PlannedTask change)
     {
-        List<Wording> warnings = [];
+        List<Wording> warnings = [.. OfDefaults(change)];
         var wasPausedFollower = change.Before is { IsFollower: true, Phase: TaskPhase.Paused };
         if (change.IsPaused && !wasPausedFollower)
             warnings.AddRange(OfPaused(change.After!.Definition));
@@ -136,6 +136,18 @@ internal sealed class ChangeEffects
         }
 
         return [.. warnings];
+    }
+
+    /// <summary>The part of <see cref="Of"/> that is about what the request leaves to a default.</summary>
+    public IEnumerable<Wording> OfDefaults(PlannedTask change)
+    {
+        var ofZone = change is { Defaults.Timezone: true, Before: { } before }
+            ? DefaultZone.WarningsOf(before, change.After!)
+            : [];
+        var ofDayOff = change is { Defaults.DayOff: true, After: { IsFinished: false } after }
+            ? DroppedPeriods.Of(after.Definition, after.NextDueMs, _calendars, _state.NowMs)
+            : [];
+        return [.. ofZone, .. ofDayOff];
     }
 
     /// <summary>The part of <see cref="Of"/> that depends only on when the runs are due.</summary>
