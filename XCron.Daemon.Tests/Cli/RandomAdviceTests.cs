@@ -49,7 +49,9 @@ internal sealed class RandomAdviceTests : IDisposable
             shop.Story.Add($"{found["message"]}\n$ {command}\n{outcome.Errors}{outcome.Output}");
             Require(_world.LogLength > logLength, $"{command} was refused, or did nothing");
             Require(!takesOnlyNext || !command.Contains(" dismiss "), $"the next step loses work: {command}");
-            CheckChanges(found, before, await ReadTasksAsync());
+            var after = await ReadTasksAsync();
+            CheckChanges(found, command, before, after);
+            CheckWholePauses(desk, command, before, after);
             await shop.SettleAsync();
         }
 
@@ -69,19 +71,44 @@ internal sealed class RandomAdviceTests : IDisposable
     private static IEnumerable<string> NamesOf(JsonNode found) =>
         (found["tasks"]?.AsArray() ?? []).Append(found["waits_for"]).Select(static task => $"{task?["name"]}");
 
+    /// <summary>When a person has paused the task, or null.</summary>
+    private static string? PauseOf(JsonNode task) =>
+        $"{task["paused_by"]}" is "restore" or "http_410" ? null : task["pause_time"]?.ToString();
+
     private async Task<Dictionary<string, JsonNode>> ReadTasksAsync() =>
         JsonNode.Parse($"{await _world.GetAsync("listTasks?limit=1000")}")!["tasks"]!.AsArray()
             .ToDictionary(static task => $"{task!["name"]}", static task => task!);
 
-    /// <summary>This includes the end of a pause. A follower changes with the step before it.</summary>
-    private void CheckChanges(JsonNode found, Dictionary<string, JsonNode> before, Dictionary<string, JsonNode> after)
+    /// <summary>
+    /// This includes the end of a pause. A follower changes with the step before it. Only the command for a whole pause
+    /// may reach further, to the tasks that were paused together with a counted one.
+    /// </summary>
+    private void CheckChanges(
+        JsonNode found, string command, Dictionary<string, JsonNode> before, Dictionary<string, JsonNode> after)
     {
+        string[] named = [.. NamesOf(found).Where(before.ContainsKey)];
+        if (command.Contains(" --pause-time "))
+        {
+            var pauses = named.Select(name => PauseOf(before[name])).OfType<string>().ToHashSet();
+            named = [.. before.Keys.Where(name => pauses.Contains(PauseOf(before[name]) ?? ""))];
+        }
+
         foreach (var (name, task) in after)
         {
             var isSame = Array.TrueForAll(Compared, field => JsonNode.DeepEquals(task[field], before[name][field]));
-            var isCounted = NamesOf(found).Any(named => named == name || $"{task["format"]}" == $"@after {named}");
+            var isCounted = named.Any(one => one == name || $"{task["format"]}" == $"@after {one}");
             Require(isSame || isCounted, $"an action of {found["kind"]} {found["name"]} has changed {name}");
         }
+    }
+
+    /// <summary>No advice ends half of a pause.</summary>
+    private void CheckWholePauses(
+        Desk desk, string command, Dictionary<string, JsonNode> before, Dictionary<string, JsonNode> after)
+    {
+        var ended = after.Where(static task => PauseOf(task.Value) is null).Select(task => PauseOf(before[task.Key]))
+            .OfType<string>().ToHashSet();
+        foreach (var (name, task) in after.Where(one => one.Key.StartsWith(desk.Team, StringComparison.Ordinal)))
+            Require(!ended.Contains(PauseOf(task) ?? ""), $"{command} has left {name} paused");
     }
 
     private void CheckOverdue(AdvisedShop shop, Desk desk, JsonNode[] status, Dictionary<string, JsonNode> tasks)
