@@ -38,17 +38,16 @@ internal static class BadCreates
 
     private static IEnumerable<object[]> Fields() =>
     [
-        [1000, "{}", "field \"type\" is missing"],
+        [1000, "{}", "field \"format\" is missing"],
         [1000, "{\"type\":1}", "field \"format\" is missing"],
-        [1000, Create(more: "\"retires\":{}"), "unknown field \"retires\"; did you mean \"retry\"?"],
+        [1000, Create(more: "\"retires\":{}"), "unknown field \"retires\"; write \"retry\": {"],
         [1000, Create(more: "\"Type\":2"), "unknown field \"Type\"; did you mean \"type\"?"],
         [1000, Create(more: "\"zzzzzzzzzzzz\":2"), "unknown field \"zzzzzzzzzzzz\"; known are type"],
         [1000, Create(more: "\"\":2"), "unknown field \"\""],
         [1000, Create(more: $"\"{new string('x', 5000)}\":2"), "…"],
         [1000, Create(more: "\"type\":2"), "field \"type\" is given twice"],
         [1000, Create(more: "\"typ\\u0065\":2"), "field \"type\" is given twice"],
-        [1000, Create(type: "\"once\""), "type is \"once\"; must be 1 (periodic) or 2 (once)"],
-        [1000, Create(type: "null"), "field \"type\" is missing"],
+        [1000, Create(type: "\"cron\""), "type is \"cron\"; must be 1 (periodic) or 2 (once)"],
         [1000, Create(type: "true"), "type is true"],
         [1020, Create(type: "3"), "type is 3; must be 1"],
         [1020, Create(type: "0"), "type is 0"],

@@ -86,6 +86,9 @@ internal sealed record ApiError(int Code, Wording Text, string? StatedReason = n
     /// </summary>
     public bool MayBeRepeatedCreate { get; init; }
 
+    /// <summary>Whether a field is unknown, or is no object although it has fields of its own.</summary>
+    public bool IsAboutShape { get; init; }
+
     public static ApiError BadRequest(Wording message) => new(ApiCode.BadRequest, message);
 
     /// <summary>This error of one write, as the error of a call whose earlier writes have changed something.</summary>

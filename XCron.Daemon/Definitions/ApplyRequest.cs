@@ -9,14 +9,14 @@ internal sealed class ApplyRequest
 {
     private const int MaxTasks = ApiLimits.MaxApplyTasks;
 
-    /// <summary>An item is the body of a create, except that it needs a name and no type.</summary>
+    /// <summary>An item is the body of a create, except that it needs a name.</summary>
     private static readonly FieldTable TaskItemFields = new(
         "",
         [
             .. TaskJson.ItemFields.Fields.Select(static field => field with
             {
-                IsRequired = field.Name == TaskFields.Name.Name
-                    || (field.IsRequired && field.Name != TaskFields.Type.Name),
+                IsRequired = field.IsRequired || field.Name == TaskFields.Name.Name,
+                IsRequiredInV1 = false,
             }),
         ]);
 

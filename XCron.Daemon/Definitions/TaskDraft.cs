@@ -49,6 +49,9 @@ internal struct TaskDraft
     /// <summary>Whether the request is an update. Null then resets a field to its default.</summary>
     public bool IsUpdate { get; set; }
 
+    /// <summary>For apply: whether an end_at that leaves no run is accepted. The task is then finished.</summary>
+    public bool MayHaveEnded { get; set; }
+
     /// <summary>For an import: the next due time. 0 to compute the first one.</summary>
     public long DueMs { get; set; }
 

@@ -32,8 +32,13 @@ internal static class TaskJson
     public static ApiError? Read(ReadOnlyMemory<byte> document, ref TaskDraft task)
     {
         var json = new StrictJson(document);
-        return json.OpenDocument() && Read(ref json, ref task) && json.CloseDocument() ? null : json.Error;
+        var isRead = json.OpenDocument() && Read(ref json, ref task) && json.CloseDocument();
+        return isRead ? null : Explain(json.Error!, document, task.IsUpdate);
     }
+
+    /// <summary>Adds all unknown fields of a task to the first error in it.</summary>
+    public static ApiError Explain(ApiError first, ReadOnlyMemory<byte> task, bool isUpdate = false) =>
+        WrongFields.Explain(first, task, isUpdate ? TaskFields.Task.Update : TaskFields.Task.Create);
 
     /// <summary>Writes the callback and the options into the open object, for a query.</summary>
     public static void WriteOptions(Utf8JsonWriter json, ReadOnlyMemory<byte> definition, bool showsSecrets) =>

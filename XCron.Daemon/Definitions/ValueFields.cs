@@ -193,13 +193,27 @@ internal sealed class TimeField(string name, int number) : TaskField(name, numbe
 internal sealed class TypeField(string name, int number)
     : TaskField(name, number, FieldType.Integer, FieldRefusals.TaskType)
 {
-    public override Field Describe(FieldUse use) =>
-        base.Describe(use) with { Range = ((int)TaskType.Periodic, (int)TaskType.OneShot) };
+    /// <summary>Every task has a type, but a create can leave it to the format.</summary>
+    public override Field Describe(FieldUse use)
+    {
+        var field = base.Describe(use) with { Range = ((int)TaskType.Periodic, (int)TaskType.OneShot) };
+        return use != FieldUse.Create ? field : field with
+        {
+            Doc = $"{Doc} By default it follows from format. The words \"periodic\" and \"once\" work too.",
+            IsRequired = false,
+            IsRequiredInV1 = true,
+        };
+    }
 
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {
         if (!json.IsNumber(out var type))
-            return Refuse(ref json);
+        {
+            if (!json.Scalar(out var word) || TaskTypes.OfWord(word.Span) is not { } named)
+                return Refuse(ref json);
+            type = (int)named;
+        }
+
         if (type is not ((int)TaskType.Periodic or (int)TaskType.OneShot))
             return json.Fail(new ApiError(ApiCode.BadType, FieldRefusals.Wrong(Path, json.ShownValue(), Expected)));
         task.Set(this, (long)type);

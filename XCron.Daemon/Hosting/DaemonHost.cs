@@ -91,7 +91,9 @@ internal static class DaemonHost
         app.UseWhen(
             context => context.Connection.LocalPort == options.Get(Settings.MonitorPort),
             static monitor => monitor.Use(ConnectionLimit.AsIdleAsync));
-        MonitorEndpoints.Map(app, options.Get(Settings.MonitorPort), readiness.ReasonNotLive, readiness.ReasonNotReady);
+        MonitorEndpoints.Map(
+            app, options.Get(Settings.MonitorPort), options.Get(Settings.HttpPort),
+            readiness.ReasonNotLive, readiness.ReasonNotReady);
         app.MapWhen(
             context => context.Connection.LocalPort == options.Get(Settings.PeerPort),
             peers =>

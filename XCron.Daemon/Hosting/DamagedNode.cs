@@ -66,8 +66,8 @@ internal static class DamagedNode
         }
 
         MonitorEndpoints.Map(
-            app, options.Get(Settings.MonitorPort), reasonNotLive: static () => null,
-            reasonNotReady: () => quarantine.WhyNotReady);
+            app, options.Get(Settings.MonitorPort), options.Get(Settings.HttpPort),
+            reasonNotLive: static () => null, reasonNotReady: () => quarantine.WhyNotReady);
         systemd.Follow(() => quarantine.WhyNotReady);
         return await watch.WatchWhileAsync(
             serve: () => WaitAsync(app, quarantine, logger),

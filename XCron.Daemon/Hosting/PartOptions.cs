@@ -132,6 +132,7 @@ internal static class PartOptions
         CompletedRetention = options.Get(Settings.CompletedRetention),
         DefaultRetryFor = options.Get(Settings.DefaultRetryFor),
         MaxRequestBytes = options.Get(Settings.MaxRequestBytes),
+        MonitorPort = options.Get(Settings.MonitorPort),
         LogUrl = options.Get(Settings.LogUrl),
         RequestTimeout = options.Get(Settings.RequestTimeout),
     };

@@ -123,8 +123,9 @@ internal static partial class ScheduleParser
 
     public static UnknownTimezone RefuseTimezone(string timezone)
     {
-        var hint = ZoneCatalog.FindNear(timezone) is { } near
-            ? ScheduleRefusals.NearZone(near)
+        var zones = ZoneCatalog.FindNear(timezone) is { } near ? [near] : ZoneAbbreviations.ZonesOf(timezone);
+        var hint = zones.Length > 0
+            ? ScheduleRefusals.NearZone(ScheduleRefusals.AnyZone(zones))
             : ScheduleRefusals.ZoneExample;
         return new UnknownTimezone(timezone, ScheduleRefusals.UnknownZone(Quote(timezone), hint));
     }

@@ -31,6 +31,29 @@ internal sealed class ApplyCommandTests : SharedNode
     }
 
     [Test]
+    public async Task Advice_for_a_guessed_field_is_in_the_syntax_of_the_file()
+    {
+        var toml = await Shell.RunAsync("apply", Save("guess.toml", $"""
+            set = "guess"
+            timezone = "UTC"
+            [[tasks]]
+            name = "guess/a"
+            cron = "{Format}"
+            url = "{Url}"
+            max_retries = 3
+            """));
+        var json = await Shell.RunAsync(
+            "apply", Save("guess.json", """{"set": "guess", "tasks": [{"name": "guess/a", "retries": 3}]}"""));
+
+        Assert.That(
+            toml.Errors,
+            Does.Contain($"guess.toml:5: task guess/a: unknown field \"cron\"; write format = \"{Format}\"")
+                .And.Contain($"write callback.url = \"{Url}\"").And.Contain("write retry.max_attempts = 4")
+                .And.Contain("write it below [[tasks]]"));
+        Assert.That(json.Errors, Does.Contain("write \"retry\": {\"max_attempts\": 4}"));
+    }
+
+    [Test]
     public async Task The_plan_shows_what_changes_and_the_cluster_becomes_the_file()
     {
         var shell = Shell with { Variables = new() { ["TOKEN"] = "hunter2" } };

@@ -199,7 +199,7 @@ internal sealed class DaemonMetricsTests
             _services = builder.Services.BuildServiceProvider();
             TelemetryExport.Start(_services);
             var app = new ApplicationBuilder(_services);
-            MonitorEndpoints.Map(app, MonitorPort, () => null, () => null);
+            MonitorEndpoints.Map(app, MonitorPort, 8000, () => null, () => null);
             _pipeline = app.Build();
         }
 

@@ -36,11 +36,17 @@ internal sealed class MonitorEndpointsTests
     public async Task Another_port_serves_none_of_it_whatever_its_Host_header_says(string path) =>
         Assert.That(await GetAsync(path, 8000), Is.EqualTo((200, "the API\n")));
 
-    [Test]
-    public async Task The_monitor_port_serves_nothing_else() =>
-        Assert.That(
-            await GetAsync("/xcron/createTask", MonitorPort),
-            Is.EqualTo((404, "There are /metrics, /livez and /readyz.\n")));
+    [TestCase("/xcron/createTask", "on port 8000 (http_port)")]
+    [TestCase("/", "There are /metrics, /livez and /readyz.")]
+    [TestCase("/healthz", "Use /readyz")]
+    [TestCase("/actuator/prometheus", "Use /metrics.")]
+    public async Task The_monitor_port_serves_nothing_else_and_names_the_right_path(string path, string advice)
+    {
+        var (status, body) = await GetAsync(path, MonitorPort);
+
+        Assert.That(status, Is.EqualTo(404));
+        Assert.That(body, Does.Contain(advice));
+    }
 
     private static async Task<(int Status, string Body)> GetAsync(
         string path, int localPort, string? notLive = null, string? notReady = null)
@@ -49,7 +55,7 @@ internal sealed class MonitorEndpointsTests
         TelemetryExport.Add(builder, "test", "10.0.0.1:8899");
         await using var provider = builder.Services.BuildServiceProvider();
         var app = new ApplicationBuilder(provider);
-        MonitorEndpoints.Map(app, MonitorPort, () => notLive, () => notReady);
+        MonitorEndpoints.Map(app, MonitorPort, 8000, () => notLive, () => notReady);
         app.Run(context => context.Response.WriteAsync("the API\n"));
         using var body = new MemoryStream();
         var context = new DefaultHttpContext { RequestServices = provider };

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Api.Http;
 /// <summary>Routes requests to their endpoint, and makes sure that every request gets a JSON response.</summary>
 internal sealed class ApiEndpoints
 {
-    private const string Prefix = "/xcron/";
+    public const string Prefix = "/xcron/";
 
     private static readonly ApiError TooManyConnections = new(
         ApiCode.Overloaded,
@@ -34,7 +34,6 @@ internal sealed class ApiEndpoints
     private readonly StatsOperation _stats;
     private readonly Authors _authors;
     private readonly RequestIds _requestIds;
-    private readonly ApiError _unknownPath;
 
     public ApiEndpoints(ApiParts parts)
     {
@@ -51,9 +50,6 @@ internal sealed class ApiEndpoints
             parts.State, parts.Cluster, parts.Settings, parts.Keys, _stats.Current,
             exception => parts.Observers.ReportDefect(Guid.Empty, ApiCalls.Events.Path, exception));
         _routes = RoutesOn(parts);
-        _unknownPath = new ApiError(
-            ApiCode.NoSuchPath,
-            $"this path does not exist; paths under {Prefix} are {string.Join(", ", NamesUnderPrefix())}");
     }
 
     /// <summary>Register this as an observer of the state, and stop it before the web server.</summary>
@@ -88,7 +84,7 @@ internal sealed class ApiEndpoints
             if (ExpectedCluster.IsTooEarly(request, _parts.Cluster))
                 await _parts.State.Replica.ReadBarrierAsync(context.RequestAborted);
             if (route is null)
-                await ResponseWriter.ErrorAsync(context, requestId, _unknownPath);
+                await ResponseWriter.ErrorAsync(context, requestId, UnknownPath(request));
             else if (request.Method != route.Call.Method)
                 await RefuseMethodAsync(context, requestId, route.Call.Method);
             else if (RefuseOrReroute(request, ref route) is { } refusal)
@@ -224,9 +220,7 @@ internal sealed class ApiEndpoints
         return _parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null;
     }
 
-    private IEnumerable<string> NamesUnderPrefix() => _routes.Keys
-        .Where(static path => path.StartsWith(Prefix, StringComparison.Ordinal))
-        .Select(static path => path[Prefix.Length..]);
+    private ApiError UnknownPath(HttpRequest request) => PathGuesses.Refuse(request, _parts.Settings.MonitorPort);
 
     /// <summary>The refusal is set if the key has a prefix and the call is about the whole cluster.</summary>
     private sealed record Route(ApiCall Call, IApiEndpoint Endpoint, ApiError? Refusal);

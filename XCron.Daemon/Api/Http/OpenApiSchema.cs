@@ -64,10 +64,10 @@ internal sealed class OpenApiSchema(bool isExact)
     {
         if (table.Fields.Any(IsOfRequest))
             json.WriteBoolean("additionalProperties"u8, false);
-        if (table.Fields.Any(static field => field.IsRequired))
+        if (table.Fields.Any(IsRequired))
         {
             json.WriteStartArray("required"u8);
-            foreach (var field in table.Fields.Where(static field => field.IsRequired))
+            foreach (var field in table.Fields.Where(IsRequired))
                 json.WriteStringValue(field.Name);
             json.WriteEndArray();
         }
@@ -81,6 +81,8 @@ internal sealed class OpenApiSchema(bool isExact)
 
         json.WriteEndObject();
     }
+
+    private bool IsRequired(Field field) => field.IsRequired || (field.IsRequiredInV1 && !isExact);
 
     private void WriteField(Utf8JsonWriter json, Field field)
     {

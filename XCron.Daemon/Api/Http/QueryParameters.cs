@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
@@ -10,6 +11,7 @@ namespace XCron.Daemon.Api.Http;
 internal static class QueryParameters
 {
     private const int MaxRepeats = 16;
+    private const int MaxNamed = 10;
 
     /// <summary>Reads the parameters that the table allows. Returns the error, or null.</summary>
     public static ApiError? Read(QueryString query, FieldTable table, out QueryValues values)
@@ -20,7 +22,7 @@ internal static class QueryParameters
             var name = pair.DecodeName().ToString();
             var index = Array.IndexOf(table.Names, name);
             if (index < 0)
-                return Unknown(name, table.Names);
+                return Unknown(query, table);
             var count = values.All(name).Count;
             if (count > 0 && !table.Fields[index].IsRepeated)
                 return ApiError.BadRequest($"query parameter \"{name}\" is given twice");
@@ -46,15 +48,22 @@ internal static class QueryParameters
     private static ApiError Missing(FieldTable table, int parameter) => ApiError.BadRequest(
         FieldRefusals.MissingParameter(table.Names[parameter], table.Expected(parameter)));
 
-    private static ApiError Unknown(string name, string[] known)
+    /// <summary>Names all unknown parameters, so that the next request can be right.</summary>
+    private static ApiError Unknown(QueryString query, FieldTable table)
     {
-        const int MaxShown = 64;
-        if (known.Length == 0)
+        if (table.Names.Length == 0)
             return ApiError.BadRequest("this call takes no query parameters");
-        var shown = name.Length <= MaxShown ? name : name[..MaxShown];
-        var likely = NearestName.Find(shown, known);
-        return ApiError.BadRequest(likely is null
-            ? $"unknown query parameter \"{shown}\"; known are {string.Join(", ", known)}"
-            : $"unknown query parameter \"{shown}\"; did you mean \"{likely}\"?");
+        var adviser = new FieldAdvice(table, table, isQuery: true);
+        List<Wording> found = [];
+        foreach (var pair in new QueryStringEnumerable(query.Value))
+        {
+            var name = FieldTable.Shorten(Encoding.UTF8.GetBytes(pair.DecodeName().ToString()));
+            if (table.Names.Contains(name) || found.Count == MaxNamed)
+                continue;
+            var advice = adviser.Of(name, GuessedValue.Of(pair.DecodeValue().ToString())) ?? table.Known;
+            found.Add(GuessRefusals.UnknownParameter(name, GuessRefusals.Then(advice)));
+        }
+
+        return ApiError.BadRequest(found.Aggregate(static (text, next) => GuessRefusals.Also(text, next)));
     }
 }

@@ -17,6 +17,9 @@ internal sealed record ApiSettings
     /// <summary>The zone of the times in messages that belong to no schedule.</summary>
     public Zone DefaultZone => ZoneCatalog.TryFind(DefaultTimezone, out var zone) ? zone : Zone.Utc;
 
+    /// <summary>For callers who look for metrics or health checks on the port of the API.</summary>
+    public int MonitorPort { get; init; }
+
     /// <summary>The product's version, as shown by stats.</summary>
     public required string Version { get; init; }
 

@@ -14,6 +14,7 @@ internal sealed partial class ApplyFile
 {
     private static readonly string[] Kinds = ["task", "queue", "calendar"];
 
+    private readonly bool _isJson;
     private readonly FileValue.Table _root;
     private readonly Func<string, string?> _environment;
     private readonly OrderedDictionary<string, string> _fields = [];
@@ -28,9 +29,9 @@ internal sealed partial class ApplyFile
     public ApplyFile(string name, string text, Func<string, string?> environment)
     {
         _environment = environment;
-        var isJson = name.EndsWith(".json", StringComparison.OrdinalIgnoreCase) || text.TrimStart() is ['{' or '/', ..];
+        _isJson = name.EndsWith(".json", StringComparison.OrdinalIgnoreCase) || text.TrimStart() is ['{' or '/', ..];
         List<FileProblem> mistakes = [];
-        _root = isJson ? JsonFile.Read(text, mistakes) : TomlFile.Read(text, mistakes);
+        _root = _isJson ? JsonFile.Read(text, mistakes) : TomlFile.Read(text, mistakes);
         if (mistakes.Count > 0)
         {
             var items = Kinds.SelectMany(kind => ItemsOf(kind).Select((item, index) => (item.Line, Name(kind, index))))
@@ -51,6 +52,8 @@ internal sealed partial class ApplyFile
 
     public List<FileProblem> Warnings { get; } = [];
 
+    private string PlaceOfTasks => _isJson ? "in an element of \"tasks\"" : "below [[tasks]]";
+
     /// <summary>A field of the request as JSON, or null.</summary>
     public string? this[string field]
     {
@@ -70,7 +73,12 @@ internal sealed partial class ApplyFile
     {
         foreach (var field in _fields.Keys.Except(known.Names).ToArray())
         {
-            Errors.Add(new(_root[field]!.Line, known.Unknown(Encoding.UTF8.GetBytes(field)).Message));
+            // A field of a task is at the top if [[tasks]] was forgotten.
+            var isOfTask = TaskJson.ItemFields.Names.Contains(field) && !Kinds.Contains(field);
+            var message = isOfTask
+                ? $"unknown field \"{field}\"; it belongs to a task, so write it {PlaceOfTasks}"
+                : known.Unknown(Encoding.UTF8.GetBytes(field)).Message;
+            Errors.Add(new(_root[field]!.Line, InOwnSyntax(message)));
             _fields.Remove(field);
         }
     }
@@ -101,7 +109,7 @@ internal sealed partial class ApplyFile
             ItemsOf(other.Groups["kind"].Value).ElementAtOrDefault(IndexOf(other)) is { } meant
                 ? $"the {other.Groups["kind"]} in line {meant.Line}"
                 : other.Value);
-        return new(value.Line, message, item is null ? null : Name(kind!, index!.Value));
+        return new(value.Line, InOwnSyntax(message), item is null ? null : Name(kind!, index!.Value));
     }
 
     /// <summary>The last item that begins before the line. Null if several begin in one line.</summary>
@@ -121,6 +129,19 @@ internal sealed partial class ApplyFile
 
     [GeneratedRegex(@"(?<= )(?<kind>task|queue|calendar)s\[(?<index>[0-9]{1,9})\]")]
     private static partial Regex ItemByIndex();
+
+    /// <summary>Matches advice such as: write "callback": {"url": "http://a"}. The value is never an object.</summary>
+    [GeneratedRegex(
+        """write ("(?<object>\w+)": \{)?"(?<name>\w+)": (?<value>"(\\.|[^"\\])*"|[\w…]+)(?(object)\})""")]
+    private static partial Regex AdvisedField();
+
+    /// <summary>A node writes its advice as JSON. This rewrites it for a TOML file.</summary>
+    private string InOwnSyntax(string message) => _isJson ? message : AdvisedField().Replace(message, static advice =>
+    {
+        var parent = advice.Groups["object"] is { Success: true } outer ? $"{outer}." : "";
+        var key = parent + advice.Groups["name"];
+        return key == "tasks" ? "write [[tasks]]" : $"write {key} = {advice.Groups["value"]}";
+    });
 
     private List<FileValue> ItemsOf(string kind) => (_root[$"{kind}s"] as FileValue.Array)?.Items ?? [];
 

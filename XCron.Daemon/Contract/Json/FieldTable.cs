@@ -11,7 +11,6 @@ internal sealed class FieldTable
     private const int MaxShownBytes = 64;
 
     private readonly Field[] _fields;
-    private readonly string[] _allowedNames;
 
     /// <param name="prefix">The prefix of field names in messages, such as "callback.", or empty.</param>
     /// <param name="fields">The fields. The number of a field is its position.</param>
@@ -20,7 +19,7 @@ internal sealed class FieldTable
         Prefix = prefix;
         _fields = fields;
         Names = Array.ConvertAll(fields, static field => field.Name);
-        _allowedNames = [.. fields.Where(static field => !field.IsRefused).Select(static field => field.Name)];
+        AllowedNames = [.. fields.Where(static field => !field.IsRefused).Select(static field => field.Name)];
     }
 
     public string Prefix { get; }
@@ -34,6 +33,17 @@ internal sealed class FieldTable
 
     /// <summary>The names by number. Do not modify the array.</summary>
     public string[] Names { get; }
+
+    /// <summary>The names without those that are always refused.</summary>
+    public IReadOnlyList<string> AllowedNames { get; }
+
+    /// <summary>The advice for a name that resembles nothing.</summary>
+    public Wording Known => GuessRefusals.Known(string.Join(", ", AllowedNames));
+
+    /// <summary>A name of a request, short enough for a message.</summary>
+    public static string Shorten(ReadOnlySpan<byte> utf8Name) => utf8Name.Length > MaxShownBytes
+        ? Encoding.UTF8.GetString(utf8Name[..MaxShownBytes]) + "…"
+        : Encoding.UTF8.GetString(utf8Name);
 
     public string Path(int field) => Prefix + _fields[field].Name;
 
@@ -68,15 +78,13 @@ internal sealed class FieldTable
         return null;
     }
 
+    /// <summary>The error for one name. <see cref="WrongFields"/> knows the whole object, and can say more.</summary>
     public ApiError Unknown(ReadOnlySpan<byte> utf8Name)
     {
-        var isCut = utf8Name.Length > MaxShownBytes;
-        var name = Encoding.UTF8.GetString(isCut ? utf8Name[..MaxShownBytes] : utf8Name);
-        var likely = isCut ? null : NearestName.Find(name, _allowedNames);
-        var message = $"unknown field \"{Prefix}{name}{(isCut ? "…" : "")}\"";
-        return ApiError.BadRequest(likely is null
-            ? $"{message}; known are {string.Join(", ", _allowedNames)}"
-            : $"{message}; did you mean \"{likely}\"?");
+        var name = Shorten(utf8Name);
+        var advice = new FieldAdvice(this, this).Of(name, GuessedValue.None) ?? Known;
+        var text = GuessRefusals.UnknownField(Prefix + name, GuessRefusals.Then(advice));
+        return ApiError.BadRequest(text) with { IsAboutShape = true };
     }
 }
 
@@ -95,6 +103,9 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
     public string Doc { get; init; } = "";
 
     public bool IsRequired { get; init; }
+
+    /// <summary>Whether v1.json still requires the field, so that generated clients keep their types.</summary>
+    public bool IsRequiredInV1 { get; init; }
 
     /// <summary>Whether null resets the field to its default. Otherwise null means that the field is absent.</summary>
     public bool IsNullable { get; init; }

@@ -75,7 +75,7 @@ internal sealed class ObjectReader<T>(string prefix = "")
         json.OpenDocument();
         seen = ReadFields(ref json, target);
         json.CloseDocument();
-        return json.Error;
+        return json.Error is { } error && !IsLenient ? WrongFields.Explain(error, document, Fields) : json.Error;
     }
 
     /// <summary>Reads the current object. If this returns false, the JSON reader has the error.</summary>

@@ -101,6 +101,9 @@ internal ref struct StrictJson
         return false;
     }
 
+    /// <summary>Like <see cref="NextEntry"/>, but also stops at an entry with null.</summary>
+    public bool NextEntryOrNull(out ReadOnlySpan<byte> name) => NextName(out name) && Advance();
+
     /// <summary>Moves to the next element of an array. False at the end.</summary>
     public bool NextElement() => Advance() && _reader.TokenType != JsonTokenType.EndArray;
 
@@ -255,8 +258,14 @@ internal ref struct StrictJson
     }
 
     /// <summary>Rejects the current value. The error names the field, the value and what is allowed.</summary>
-    public bool Refuse(FieldTable table, int field) =>
-        Fail(ApiError.BadRequest(FieldRefusals.Wrong(table.Path(field), ShownValue(), table.Expected(field))));
+    public bool Refuse(FieldTable table, int field)
+    {
+        // A string in place of an object may be a URL with a password, or a header with a token.
+        var isObject = table.Fields[field].Type == FieldType.Object;
+        var shown = isObject && IsString ? FieldRefusals.AString : ShownValue();
+        var error = ApiError.BadRequest(FieldRefusals.Wrong(table.Path(field), shown, table.Expected(field)));
+        return Fail(error with { IsAboutShape = isObject && table.Fields[field].Fields is not null });
+    }
 
     /// <summary>Rejects an entry of an object with arbitrary names.</summary>
     public bool RefuseEntry(FieldTable table, int field, ReadOnlySpan<byte> name, Wording why) =>

@@ -126,6 +126,11 @@ internal static class ChangeWarnings
     public static Wording OrderSends(object? runs) =>
         new("With in_order, the task also sends {0}.", "按顺序执行后，任务还会发送 {0}。", runs);
 
+    public static Wording NoRunBeforeEnd(DateTimeOffset end, object? zone) => new(
+        "The task has finished: its end_at, {0:yyyy-MM-dd HH:mm} {1}, leaves no further run. Change end_at to go on.",
+        "任务已结束：end_at 是 {0:yyyy-MM-dd HH:mm} {1}，不会再有新的执行。如需继续，请修改 end_at。",
+        end, zone);
+
     public static readonly Wording SkipsAfterEnd = new("late runs are skipped after end_at", "结束时间已过，全部跳过");
 
     public static readonly Wording SendsNone = new("\"skip\" sends none of them", "全部跳过");

@@ -16,6 +16,8 @@ internal static class FieldRefusals
 
     public static readonly Wording AnObject = new("an object", "对象");
 
+    public static readonly Wording AString = new("a string", "字符串");
+
     public static readonly Wording AnArray = new("an array", "数组");
 
     public static Wording Missing(object? path, object? expected) =>
@@ -96,7 +98,7 @@ internal static class FieldRefusals
         "一行文字，最多 200 个字符，不含控制字符");
 
     public static readonly Wording Format = Wording.Marked(
-        "⟦a string: ⟧for type 1 a cron expression, for type 2 a unix timestamp, a date and time, or a delay",
+        "⟦a string: ⟧a cron expression, or for one run a unix timestamp, a date and time, or a delay",
         "周期任务的 cron 表达式，或一次性任务的时间");
 
     public static readonly Wording Url = new("an absolute http or https URL", "以 http:// 或 https:// 开头的完整地址");

@@ -126,6 +126,9 @@ internal static class ScheduleRefusals
 
     public static Wording NearZone(object? zone) => new(", perhaps {0}", "，也许是 {0}", zone);
 
+    public static Wording AnyZone(IEnumerable<string> zones) =>
+        Wording.Join(" or ", " 或 ", zones.Select(Wording.Same));
+
     public static readonly Wording ZoneExample = new(", such as Asia/Shanghai or UTC", "，如 Asia/Shanghai 或 UTC");
 
     public static Wording UnknownZone(object? zone, object? hint) => new(

@@ -269,7 +269,9 @@ internal sealed class ApplyTaskPlanner
         if (record is null && _state.Version.Has(Rule.SettledTimes))
             planned.Steps[0].Create.Tasks[0].FormerName = read.RenamedFrom;
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
-        if (record is { IsFinished: true } && !planned.MovesRuns)
+        if (TaskWarnings.OfEnd(planned.After!, _nowMs) is { } ended)
+            _plan.Report.Warn(item, [ended]);
+        else if (record is { IsFinished: true } && !planned.MovesRuns)
             _plan.Report.Warn(item, ["The task has finished and does not run. Change end_at or max_runs to go on."]);
         if (planned.Steps.Count == 0)
             _plan.Report.CountUnchanged();

@@ -24,9 +24,12 @@ internal static class TaskItem
     /// <summary>Reads the item as a task of the set. Returns its errors.</summary>
     public static List<ApiError> Read(ReadOnlyMemory<byte> item, byte[] set, ref TaskDraft task)
     {
-        if (TaskJson.Read(item, ref task) is { } first)
-            return [.. ErrorsOfFields(item, parent: null).Prepend(first).Distinct().Take(MaxErrors)];
+        // Some errors belong to no single field, such as a name that is given twice.
+        if (TaskJson.Read(item, ref task) is { } ofWhole)
+            return [.. ErrorsOfFields(item, parent: null).DefaultIfEmpty(ofWhole).Distinct().Take(MaxErrors)];
 
+        // A file stays valid after the end of one of its tasks.
+        task.MayHaveEnded = true;
         if (!task.Has(TaskFields.Type))
             task.Set(TaskFields.Type, (long)TaskType.Periodic);
         task.MarkGiven(TaskFields.Type);
@@ -76,7 +79,7 @@ internal static class TaskItem
         List<ApiError> errors = [];
         var json = new StrictJson(fields);
         json.OpenDocument();
-        while (errors.Count < MaxErrors && json.NextEntry(out var utf8Name))
+        while (errors.Count < MaxErrors && json.NextEntryOrNull(out var utf8Name))
         {
             var name = JsonEncodedText.Encode(utf8Name).Value;
             var value = json.SkipValue();

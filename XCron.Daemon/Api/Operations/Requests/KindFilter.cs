@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
@@ -41,7 +42,13 @@ internal static class KindFilter
     /// <summary>Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues values, out TaskType? type, out string? family, out string? match)
     {
-        type = values[TypeField.Name] switch { "1" => TaskType.Periodic, "2" => TaskType.OneShot, _ => null };
+        type = values[TypeField.Name] switch
+        {
+            null => null,
+            "1" => TaskType.Periodic,
+            "2" => TaskType.OneShot,
+            var word => TaskTypes.OfWord(Encoding.UTF8.GetBytes(word)),
+        };
         family = values[FamilyField.Name];
         match = values[MatchField.Name];
         if (type is null && values[TypeField.Name] is { } given)

@@ -19,6 +19,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     // The indexes in the command of the named tasks whose request has the field retry, in ascending order.
     private List<int>? _withRetry;
 
+    // The same for the tasks that have no type, and a format such as "24h".
+    private List<int>? _bareDelays;
+
     public int Count { get; private set; }
 
     /// <summary>Creates the valid tasks. Empty if there are none.</summary>
@@ -71,8 +74,16 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
         {
             _refused ??= [];
             _refused.Add(new(index, error, copy));
+            return;
         }
-        else if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
+
+        if (TaskTypes.IsBareDelay(in task))
+        {
+            _bareDelays ??= [];
+            _bareDelays.Add(index - Refused.Count);
+        }
+
+        if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
         {
             _withRetry ??= [];
             _withRetry.Add(index - Refused.Count);
@@ -84,6 +95,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     /// changed, so a repeated create does not compare that field.
     /// </summary>
     public bool HasRetry(int indexInCommand) => _withRetry?.BinarySearch(indexInCommand) >= 0;
+
+    /// <inheritdoc cref="TaskTypes.IsBareDelay"/>
+    public bool IsBareDelay(int indexInCommand) => _bareDelays?.BinarySearch(indexInCommand) >= 0;
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>
     /// <param name="written">The outcomes of the tasks in the command.</param>

@@ -108,7 +108,7 @@ internal sealed class CreateTasksOperation(
             // the task's JSON. After an invalid task, reading goes on from that copy, which has no error.
             // The batch needs the JSON only if it may have to compare the task with an existing one of the same name.
             var taskJson = !isRead || CreateBatch.NeedsJson(in task, error) ? atStart.SkipValue() : default;
-            batch.Add(in task, error, taskJson.Span);
+            batch.Add(in task, isRead ? error : TaskJson.Explain(error!, taskJson), taskJson.Span);
             if (!isRead)
                 json = atStart;
         }

@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
@@ -7,6 +8,7 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -58,7 +60,14 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
                 outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
             else if (outcome.Unexplained != 0)
                 outcome = CreateOutcome.Of(StateErrors.ErrorWithoutState(outcome.Unexplained, entry.Definition)!);
-            outcomes[index] = outcome.WithWarnings(state, warningLog, entry.Definition);
+            outcome = outcome.WithWarnings(state, warningLog, entry.Definition);
+            if (outcome.Error is null && batch.IsBareDelay(index))
+            {
+                var runsOnce = GuessRefusals.RunsOnlyOnce(Encoding.UTF8.GetString(entry.Definition.Utf8Format));
+                outcome = outcome with { Warnings = [.. outcome.Warnings ?? [], runsOnce] };
+            }
+
+            outcomes[index] = outcome;
             index++;
         }
     }

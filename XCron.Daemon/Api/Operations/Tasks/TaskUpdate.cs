@@ -92,7 +92,11 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         var isSameInterval = IsSameInterval(in task, in before);
         var hasSameTimes = IsSameExpression(in task, in before)
             || (isSameInterval && !task.IsSet(TaskFields.Calendar) && TaskCalendar.IsSameRule(in task, in before));
-        var movesRuns = !hasSameTimes || IsMoved(in task, in before, record);
+
+        // The log has no update that takes away a due time. So only a task that has finished can get a past end_at.
+        var endAtMs = task.Number(TaskFields.EndAt);
+        task.MayHaveEnded &= record.IsFinished && endAtMs != 0 && endAtMs <= nowMs;
+        var movesRuns = !task.MayHaveEnded && (!hasSameTimes || IsMoved(in task, in before, record));
         if ((hasSameTimes || isSameInterval) && task.IsSame(TaskFields.StartAt, in before))
             task.KeptDueMs = record.NextDueMs;
 

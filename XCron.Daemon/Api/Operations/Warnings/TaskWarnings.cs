@@ -1,6 +1,7 @@
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -35,6 +36,21 @@ internal static class TaskWarnings
         }
 
         return warnings;
+    }
+
+    /// <summary>For apply, which accepts an end_at that leaves no run. Shows it in the zone of the task.</summary>
+    /// <param name="task">As it will be.</param>
+    public static Wording? OfEnd(TaskRecord task, long nowMs)
+    {
+        var terms = task.Definition.Terms;
+        var lacksDueTime = task is { NextDueMs: 0, Definition: { After: null, IsManual: false } };
+        var mayHaveUsedAllRuns = task.CountedRuns > 0;
+        var hasEnded = terms.EndAtMs <= nowMs || (lacksDueTime && !mayHaveUsedAllRuns);
+        if (terms.EndAtMs == 0 || !hasEnded)
+            return null;
+        return ZoneCatalog.TryFind(terms.Timezone, out var zone)
+            ? ChangeWarnings.NoRunBeforeEnd(zone.ToLocal(terms.EndAtMs), terms.Timezone)
+            : ChangeWarnings.NoRunBeforeEnd(Zone.Utc.ToLocal(terms.EndAtMs), "UTC");
     }
 
     private static Wording? MisleadingFormat(EncodedDefinition definition)

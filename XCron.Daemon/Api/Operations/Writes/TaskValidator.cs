@@ -77,10 +77,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <param name="delaysFromMs">From when a delay in start_at or end_at counts, if not from now.</param>
     public ApiError? Complete(ref TaskDraft task, long nowMs, long? delaysFromMs = null)
     {
-        if (!task.Has(TaskFields.Type))
-            return TaskFields.Type.Missing();
-        if (!task.Has(TaskFields.Format))
-            return TaskFields.Format.Missing();
+        if (TaskTypes.Infer(ref task) is { } error)
+            return error;
         CompleteType(ref task);
         return CompleteTimes(ref task, delaysFromMs ?? nowMs) ?? CompleteSchedule(ref task, nowMs)
             ?? CompleteRest(ref task);
@@ -220,7 +218,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             return PeriodicIfPast;
         var startAtMs = task.Number(TaskFields.StartAt);
         var endAtMs = task.Number(TaskFields.EndAt);
-        if (CheckWindow(startAtMs, endAtMs, nowMs) is { } error)
+        if (CheckWindow(startAtMs, endAtMs, task.MayHaveEnded ? 0 : nowMs) is { } error)
             return error;
         var timezone = task.Has(TaskFields.Timezone)
             ? _timezones.Of(task.Bytes(TaskFields.Timezone))
@@ -229,7 +227,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         var startMs = IntervalStartMs(in task, startAtMs, nowMs);
         var parse = ScheduleParser.Parse(_formats.Of(task.Bytes(TaskFields.Format)), timezone, startMs);
         if (parse is not ScheduleParse.Parsed parsed)
-            return Refusal(parse);
+            return TaskTypes.ExplainSchedule(Refusal(parse), task.Text(TaskFields.Format));
         if (!task.Has(TaskFields.Timezone))
             task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
         else if (parsed.Timezone != timezone)
@@ -256,7 +254,12 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             planner?.Schedule ?? parsed.Schedule, taskId: 0, startAtMs, endAtMs, task.Number(TaskFields.Jitter));
         task.FirstDueMs = FirstDueMs(in task, due, fromMs, endAtMs, nowMs);
         if (task.FirstDueMs == 0)
-            return NeverFires(endAtMs, hasCalendar);
+        {
+            if (!task.MayHaveEnded || endAtMs == 0)
+                return NeverFires(endAtMs, hasCalendar);
+            task.Plan = hasCalendar ? new CalendarPlan { StartMs = fromMs } : null;
+            return null;
+        }
 
         // An imported task with a due time brings its own plan.
         if (hasCalendar && task.DueMs == 0)

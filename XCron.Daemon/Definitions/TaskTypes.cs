@@ -1,0 +1,85 @@
+using System.Buffers;
+using System.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Definitions;
+
+/// <summary>Tells the type of a task from its name or its format, and explains a format that fits no type.</summary>
+internal static class TaskTypes
+{
+    /// <summary>No time has these, so most schedules are known without the slow parser of dates.</summary>
+    private static readonly SearchValues<byte> OnlyInSchedules = SearchValues.Create("@*?"u8);
+
+    /// <summary>A date can have these too, as in "GMT+0800 (China Standard Time)".</summary>
+    private static readonly SearchValues<byte> MostlyInSchedules = SearchValues.Create("(=;"u8);
+
+    /// <summary>The type that "once" or "periodic" stands for, in any case. Null for other texts.</summary>
+    public static TaskType? OfWord(ReadOnlySpan<byte> word)
+    {
+        if (Ascii.EqualsIgnoreCase(word, "once"u8))
+            return TaskType.OneShot;
+        return Ascii.EqualsIgnoreCase(word, "periodic"u8) ? TaskType.Periodic : null;
+    }
+
+    /// <summary>
+    /// A faulty format gets the type that it resembles, so that its error fits. Null if it resembles neither.
+    /// </summary>
+    public static TaskType? OfFormat(ReadOnlySpan<byte> format)
+    {
+        const int MinSpacesOfCron = 4;
+        if (format.ContainsAny(OnlyInSchedules))
+            return TaskType.Periodic;
+        var time = TimeParser.Parse(format, nowMs: 0);
+        if (time.Form != TimeForm.None || time.Problem is not null || time.ZoneError is not null)
+            return TaskType.OneShot;
+        if (OneShotTime.IsTimestamp(format))
+            return TaskType.OneShot;
+
+        // A cron expression can have only numbers, such as "0 1 1 1 1".
+        var isLikeCron = format.TrimStart((byte)' ') is [>= (byte)'0' and <= (byte)'9', ..]
+            && format.Count((byte)' ') + format.Count((byte)'\t') >= MinSpacesOfCron && !format.Contains((byte)':');
+        return isLikeCron || format.ContainsAny(MostlyInSchedules) ? TaskType.Periodic : null;
+    }
+
+    /// <summary>Gives a task without a type that of its format. Returns the error, or null.</summary>
+    public static ApiError? Infer(ref TaskDraft task)
+    {
+        if (!task.Has(TaskFields.Format))
+            return TaskFields.Format.Missing();
+        if (task.Has(TaskFields.Type))
+            return null;
+        if (OfFormat(task.Bytes(TaskFields.Format)) is not { } type)
+            return RefuseNeither(task.Text(TaskFields.Format));
+
+        // The type does not count as given, so that a warning can tell who has chosen it.
+        task.Set(TaskFields.Type, (long)type);
+        return null;
+    }
+
+    /// <summary>Whether a create has no type and a format such as "24h", which looks like an interval.</summary>
+    public static bool IsBareDelay(in TaskDraft task) =>
+        !task.Has(TaskFields.Type) && task.Bytes(TaskFields.Format) is [>= (byte)'0' and <= (byte)'9', ..] format
+        && DurationParser.TryParse(format, out _);
+
+    /// <summary>Replaces the text of a periodic task's error with the right format, if that is certain.</summary>
+    public static ApiError ExplainSchedule(ApiError error, string format)
+    {
+        var isBareInterval =
+            format is [>= '1' and <= '9', ..] && DurationParser.TryParse(Encoding.UTF8.GetBytes(format), out _);
+        var meant = isBareInterval ? $"@every {format}" : FormatGuesses.Meant(format);
+        var isSchedule = meant is not (null or ['+', ..]);
+        return isSchedule && error.Code == ApiCode.BadExpression
+            ? error with { Text = GuessRefusals.MeantFormat(Shown.Text(format), meant) }
+            : error;
+    }
+
+    private static ApiError RefuseNeither(string format) => new(
+        ApiCode.BadExpression,
+        FormatGuesses.Meant(format) is { } meant
+            ? GuessRefusals.MeantFormat(Shown.Text(format), meant)
+            : GuessRefusals.NeitherFormat(Shown.Text(format)));
+}
