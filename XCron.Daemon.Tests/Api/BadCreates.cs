@@ -95,7 +95,7 @@ internal static class BadCreates
         [1010, Create(type: "1", format: "\"hello\""), "format:"],
         [1010, Create(type: "1", format: "\"61 * * * *\""), "minute"],
         [1010, Create(type: "1", format: "\"0 0 30 2 *\""), "never"],
-        [1010, Create(type: "1", format: "\"+30m\""), "format:"],
+        [1010, Create(type: "1", format: "\"+30m\""), "which is one time"],
         [1010, Create(type: "1", format: "\"@reboot\""), "@reboot"],
         [1011, Create(type: "1", format: "\"0 1 * * *\"", more: "\"timezone\":\"Mars/Base\""), "Mars/Base"],
         [1011, Create(type: "1", format: "\"0 1 * * *\"", more: "\"timezone\":\"\""), "timezone"],
@@ -132,7 +132,7 @@ internal static class BadCreates
 
     private static IEnumerable<object[]> Callbacks() =>
     [
-        [1000, "{\"type\":2,\"format\":\"+30m\",\"callback\":\"x\"}", "callback is \"x\"; must be an object"],
+        [1000, "{\"type\":2,\"format\":\"+30m\",\"callback\":\"x\"}", "callback is a string; must be an object"],
         [1003, "{\"type\":2,\"format\":\"+30m\",\"callback\":null}", "\"callback.url\" is missing"],
         [1000, In("\"urls\":1"), "unknown field \"callback.urls\"; did you mean \"url\"?"],
         [1000, In("\"url\":\"x\""), "field \"callback.url\" is given twice"],

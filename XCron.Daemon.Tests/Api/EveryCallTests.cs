@@ -52,7 +52,13 @@ internal sealed class EveryCallTests
     [TestCaseSource(nameof(WrongTypes))]
     public async Task A_field_of_another_type_is_refused_by_its_name_and_value(string field, string body, string value)
     {
-        var shown = value switch { "{}" => "an object", "[]" => "an array", _ => value };
+        var shown = value switch
+        {
+            "{}" => "an object",
+            "[]" => "an array",
+            ['"', ..] when field is "callback" or "callback.headers" => "a string", // It may have a secret.
+            _ => value,
+        };
 
         var answer = await _host.PostAsync("/xcron/createTask", body);
 

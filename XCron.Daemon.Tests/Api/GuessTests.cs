@@ -59,6 +59,16 @@ internal sealed partial class GuessTests
         Assert.That((answer.Code, answer.Text.Contains("@every 30m")), Is.EqualTo((0, warns)), answer.Text);
     }
 
+    [Test]
+    public async Task A_line_that_is_imported_by_hand_needs_no_type()
+    {
+        using var world = new Jobs.JobWorld();
+
+        await world.DoAsync("import", $$$"""{"task_id": "7", "task": {"format": "+1h", {{{Callback}}} }}""");
+
+        Assert.That((await world.GetAsync("queryTask?task_id=7")).GetProperty("type").GetInt32(), Is.EqualTo(2));
+    }
+
     [TestCase("v1", true)]
     [TestCase("v2", false)]
     public async Task Only_the_old_document_requires_the_type(string version, bool isRequired)
@@ -149,6 +159,7 @@ internal sealed partial class GuessTests
     [TestCase(""" "opts": {"attempts": 3} """, "\"opts.attempts\"; write \"retry\": {\"max_attempts\": 3}")]
     [TestCase(""" "httpRequest": {"httpMethod": "GET"} """, "\"httpRequest.httpMethod\"; write \"method\": \"GET\"")]
     [TestCase(""" "jitter": "x", "tz": "UTC" """, "Also: unknown field \"tz\"")]
+    [TestCase(""" "maxRuns": 1, "tz": "UTC" """, "did you mean \"max_runs\"? Also: unknown")]
     [TestCase(""" "timezone": "CST" """, "perhaps Asia/Shanghai or America/Chicago")]
     public async Task A_refusal_says_what_xcron_has_instead(string field, string advice) =>
         Assert.That((await _host.PostAsync(Create, $"{{{Daily}, {field}}}")).Message, Does.Contain(advice));
@@ -168,6 +179,8 @@ internal sealed partial class GuessTests
     [TestCase("deleteTask", """{"id": "1001"}""", "write \"task_id\": \"1001\"")]
     [TestCase("pauseTask", """{"id": "pay"}""", "write \"name\": \"pay\"")]
     [TestCase("updateTask", """{"name": "a", "enabled": false}""", "use pauseTask or resumeTask")]
+    [TestCase("retryRun", """{"id": "7-1"}""", "write \"run_id\": \"7-1\"")]
+    [TestCase("runTask", """{"name": "a", "payload": {}}""", "write \"body\": …")]
     [TestCase("setQueue", """{"name": "q", "concurrency": 5}""", "write \"max_concurrent\": 5")]
     [TestCase("createTasks", """{"tasks": [{"cron": "@daily", "tz": "UTC"}]}""", "write \\\"timezone\\\": \\\"UTC")]
     [TestCase("listTasks?page=2&status=paused", null, "next_cursor of the previous page. Also:")]

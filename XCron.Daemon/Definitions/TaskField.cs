@@ -45,6 +45,9 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <inheritdoc cref="Field.TakesNumber"/>
     public virtual bool TakesNumber { get; init; }
 
+    /// <inheritdoc cref="Field.MayHaveSecrets"/>
+    public bool MayHaveSecrets { get; init; }
+
     /// <summary>Whether a change of the field makes an update compute the next run again.</summary>
     public bool MovesRuns { get; init; }
 
@@ -99,6 +102,7 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
             IsNullable = use == FieldUse.Update && !IsRequired && !IsOnlyInUpdate && NotInUpdate is null,
             RefusesNull = use == FieldUse.Update && IsRequired,
             TakesNumber = TakesNumber,
+            MayHaveSecrets = MayHaveSecrets,
             IsRefused = use == FieldUse.Update && NotInUpdate is not null,
         },
     };

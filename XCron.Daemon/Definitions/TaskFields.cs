@@ -53,6 +53,7 @@ internal static class TaskFields
     public static readonly HeadersField Headers = new("headers", HeadersFieldNumber, most: 64)
     {
         Doc = "Extra request headers.",
+        MayHaveSecrets = true,
     };
 
     public static readonly SecondsField Timeout = new("timeout", TimeoutMsFieldNumber, 100, 1800 * SecondMs)
@@ -78,6 +79,7 @@ internal static class TaskFields
         new("callback", "an object with at least url", Url, Method, Body, Text, Headers, Timeout, Expect, OkStatus)
         {
             Doc = "The HTTP request that each run sends.",
+            MayHaveSecrets = true,
             IsRequired = true,
         };
 

@@ -65,16 +65,18 @@ internal static class TaskTypes
         !task.Has(TaskFields.Type) && task.Bytes(TaskFields.Format) is [>= (byte)'0' and <= (byte)'9', ..] format
         && DurationParser.TryParse(format, out _);
 
-    /// <summary>Replaces the text of a periodic task's error with the right format, if that is certain.</summary>
+    /// <summary>Gives a periodic task's error a better text if its format is plain words, or one time.</summary>
     public static ApiError ExplainSchedule(ApiError error, string format)
     {
-        var isBareInterval =
-            format is [>= '1' and <= '9', ..] && DurationParser.TryParse(Encoding.UTF8.GetBytes(format), out _);
+        if (error.Code != ApiCode.BadExpression)
+            return error;
+        var form = TimeParser.Parse(Encoding.UTF8.GetBytes(format), nowMs: 0).Form;
+        var isBareInterval = form == TimeForm.Delay && format is [>= '1' and <= '9', ..];
         var meant = isBareInterval ? $"@every {format}" : FormatGuesses.Meant(format);
-        var isSchedule = meant is not (null or ['+', ..]);
-        return isSchedule && error.Code == ApiCode.BadExpression
-            ? error with { Text = GuessRefusals.MeantFormat(Shown.Text(format), meant) }
-            : error;
+        var isOneTime = meant is ['+', ..] || (meant is null && form is not (TimeForm.None or TimeForm.Unix));
+        if (isOneTime)
+            return error with { Text = GuessRefusals.OneTimeAsSchedule(Shown.Text(format)) };
+        return meant is null ? error : error with { Text = GuessRefusals.MeantFormat(Shown.Text(format), meant) };
     }
 
     private static ApiError RefuseNeither(string format) => new(

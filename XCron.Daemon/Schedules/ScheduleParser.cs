@@ -125,7 +125,7 @@ internal static partial class ScheduleParser
     {
         var zones = ZoneCatalog.FindNear(timezone) is { } near ? [near] : ZoneAbbreviations.ZonesOf(timezone);
         var hint = zones.Length > 0
-            ? ScheduleRefusals.NearZone(ScheduleRefusals.AnyZone(zones))
+            ? ScheduleRefusals.NearZone(zones.Cast<object>().Aggregate(ScheduleRefusals.OrZone))
             : ScheduleRefusals.ZoneExample;
         return new UnknownTimezone(timezone, ScheduleRefusals.UnknownZone(Quote(timezone), hint));
     }

@@ -64,6 +64,6 @@ internal static class QueryParameters
             found.Add(GuessRefusals.UnknownParameter(name, GuessRefusals.Then(advice)));
         }
 
-        return ApiError.BadRequest(found.Aggregate(static (text, next) => GuessRefusals.Also(text, next)));
+        return ApiError.BadRequest(WrongFields.Join(found));
     }
 }

@@ -20,12 +20,12 @@ internal static class FieldGuesses
             + "schedule_expression job_cron pattern repeat recurrence spec trigger when", "format", AsSchedule),
         new("run_at at time date datetime timestamp schedule_time scheduled_time scheduled_at schedule_at execute_at "
             + "enqueue_at fire_at send_at process_at trigger_at due due_at due_time eta not_before", "format", AsTime),
-        new("delay in run_in countdown wait", "format", AsDelay) { Expected = GuessRefusals.DelayWithUnit },
+        new("delay in after run_in countdown wait", "format", AsDelay) { Expected = GuessRefusals.DelayWithUnit },
         new("every interval period frequency repeat_interval repeat_every fixed_rate", "format", AsInterval)
         {
             Expected = GuessRefusals.IntervalWithUnit,
         },
-        new("parent_job parent depends_on", "format", AsPredecessor) { Expected = GuessRefusals.AfterName },
+        new("parent_job parent depends_on after", "format", AsPredecessor) { Expected = GuessRefusals.AfterName },
         new("child_job_id dependent_jobs", "format", Hidden) { Expected = GuessRefusals.AfterName },
         new("tz zone time_zone_id cron_tz", "timezone", Same),
         new("start start_date start_time starts_at", "start_at", Same),
@@ -44,11 +44,12 @@ internal static class FieldGuesses
         new("http http_request http_target request target webhook executor_config", "callback", Hidden),
         new("http_method verb", "callback.method", Same),
         new("body payload data json args params input executor_param job_data job_data_map", "callback.body", Hidden),
+        new("payload data json args params", "body", Hidden),
         new("header http_headers content_type", "callback.headers", Hidden),
         new("timeout dispatch_deadline attempt_deadline active_deadline request_timeout", "callback.timeout",
             AsDuration),
         new("executor_timeout", "callback.timeout", Same),
-        new("expect_code expected_status success_codes", "callback.ok_status", Hidden),
+        new("expect_code expected_status success_codes", "callback", GuessRefusals.Every2xxSucceeds),
         new("auth authorization token oidc_token oauth_token", "callback", GuessRefusals.CredentialsAreHeaders),
 
         // Retries.
@@ -67,9 +68,9 @@ internal static class FieldGuesses
 
         // Names.
         new("id job_id task job", "task_id", Same),
+        new("id run execution_id", "run_id", Same),
         new("id task_id job_id task job key job_key job_name task_name schedule_id recurring_job_id deduplication_id "
             + "idempotency_key queue queue_name calendar calendar_name", "name", Same),
-        new("id run execution_id", "run_id", Same),
         new("description desc display_name job_desc label", "title", Same),
         new("labels metadata annotations owner author group job_group namespace", "tags", Hidden),
         new("queue_name", "queue", Same),

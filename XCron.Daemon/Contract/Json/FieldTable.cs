@@ -107,6 +107,9 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
     /// <summary>Whether v1.json still requires the field, so that generated clients keep their types.</summary>
     public bool IsRequiredInV1 { get; init; }
 
+    /// <summary>Whether a wrong string may have a password or a token, so that no error may repeat it.</summary>
+    public bool MayHaveSecrets { get; init; }
+
     /// <summary>Whether null resets the field to its default. Otherwise null means that the field is absent.</summary>
     public bool IsNullable { get; init; }
 

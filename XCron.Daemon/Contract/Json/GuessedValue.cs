@@ -55,6 +55,7 @@ internal sealed record GuessedValue(string? Text, string Unit = "")
         { Name: "url" } => IsPlainUrl(value.Text) ? Quote(value.Text) : null,
         { Name: "timezone" } => ZoneCatalog.TryFind(value.Text, out _) ? Quote(value.Text) : null,
         { Name: "task_id" } => value.Text.All(char.IsAsciiDigit) ? Quote(value.Text) : null,
+        { Name: "run_id" } => IsRunId(value.Text) ? Quote(value.Text) : null,
         { Name: "name" or "queue" or "calendar" or "set" } =>
             Names.IsName(Encoding.UTF8.GetBytes(value.Text)) ? Quote(value.Text) : null,
         { Name: "text" or "token" or "log" } => null,
@@ -123,6 +124,9 @@ internal sealed record GuessedValue(string? Text, string Unit = "")
         };
         return Same(new(choice), target);
     }
+
+    private static bool IsRunId(string text) =>
+        text.Split('-') is [_, _] parts && parts.All(static part => part != "" && part.All(char.IsAsciiDigit));
 
     private static bool IsPlainUrl(string text) =>
         text.StartsWith("http", StringComparison.Ordinal) && UrlSecrets.Hide(text) == text;

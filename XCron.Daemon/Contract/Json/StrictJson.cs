@@ -260,11 +260,10 @@ internal ref struct StrictJson
     /// <summary>Rejects the current value. The error names the field, the value and what is allowed.</summary>
     public bool Refuse(FieldTable table, int field)
     {
-        // A string in place of an object may be a URL with a password, or a header with a token.
-        var isObject = table.Fields[field].Type == FieldType.Object;
-        var shown = isObject && IsString ? FieldRefusals.AString : ShownValue();
+        var declared = table.Fields[field];
+        var shown = ShownValue(declared);
         var error = ApiError.BadRequest(FieldRefusals.Wrong(table.Path(field), shown, table.Expected(field)));
-        return Fail(error with { IsAboutShape = isObject && table.Fields[field].Fields is not null });
+        return Fail(error with { IsAboutShape = declared is { Type: FieldType.Object, Fields: not null } });
     }
 
     /// <summary>Rejects an entry of an object with arbitrary names.</summary>
@@ -279,6 +278,10 @@ internal ref struct StrictJson
         JsonTokenType.String => $"\"{Shown(JsonEscapes.Readable(_reader.ValueSpan, MaxShownBytes + 1))}\"",
         _ => Shown(_reader.ValueSpan),
     };
+
+    /// <summary>Like <see cref="ShownValue()"/>, but hides a string that may be a secret.</summary>
+    public readonly Wording ShownValue(Field field) =>
+        field.MayHaveSecrets && IsString ? FieldRefusals.AString : ShownValue();
 
     public bool Fail(ApiError error)
     {

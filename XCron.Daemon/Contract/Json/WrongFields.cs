@@ -30,8 +30,14 @@ internal sealed class WrongFields
         if (!fields.TryRead(document, table, table.Prefix, depth: 0) || fields._found.Count == 0)
             return first;
         var all = first.IsAboutShape ? fields._found : fields._found.Prepend(first.Text);
-        return first with { Text = all.Aggregate(static (text, next) => GuessRefusals.Also(text, next)) };
+        return first with { Text = Join(all) };
     }
+
+    /// <summary>Makes one text of several refusals. Some of them end with a full stop or a question mark.</summary>
+    public static Wording Join(IEnumerable<Wording> refusals) => refusals.Aggregate(static (text, next) =>
+        text.English is [.., '.' or '?']
+            ? GuessRefusals.AlsoAfterSentence(text, next)
+            : GuessRefusals.Also(text, next));
 
     /// <summary>Returns false if the document is no valid JSON object.</summary>
     /// <param name="prefix">The path of the object as it was written.</param>
@@ -45,10 +51,10 @@ internal sealed class WrongFields
             var value = !isNull && json.Scalar(out var text) && text.Length <= byte.MaxValue
                 ? GuessedValue.Of(Encoding.UTF8.GetString(text.Span))
                 : GuessedValue.None;
-            var shown = json.IsString ? FieldRefusals.AString : json.ShownValue();
+            var position = table.Find(utf8Name);
+            var shown = position < 0 ? Wording.None : json.ShownValue(table.Fields[position]);
             var raw = json.SkipValue();
             var isObject = raw.Span is [(byte)'{', ..];
-            var position = table.Find(utf8Name);
             if (position < 0)
                 AddUnknown(table, prefix, FieldTable.Shorten(utf8Name), value, isObject ? raw : default, depth);
             else if (isNull || table.Fields[position] is not { Type: FieldType.Object, Fields: { } inner } known)

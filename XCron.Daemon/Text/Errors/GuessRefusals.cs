@@ -13,6 +13,9 @@ internal static class GuessRefusals
 
     public static Wording Also(object? first, object? second) => new("{0}. Also: {1}", "{0}。另外：{1}", first, second);
 
+    public static Wording AlsoAfterSentence(object? first, object? second) =>
+        new("{0} Also: {1}", "{0}另外：{1}", first, second);
+
     public static Wording Known(object? names) => new("known are {0}", "可用的有 {0}", names);
 
     public static Wording DidYouMean(object? name) => new("did you mean \"{0}\"?", "是否想写 \"{0}\"？", name);
@@ -48,8 +51,8 @@ internal static class GuessRefusals
         "xcron 没有优先级，请删除此项；紧急的工作可以使用单独的队列");
 
     public static readonly Wording NoCommands = new(
-        "xcron runs no commands or code, so leave it out; it sends a request to callback.url, and your service works",
-        "xcron 不执行命令或代码，请删除此项；它向 callback.url 发送请求，由你的服务完成工作");
+        "xcron runs no commands or code, so leave it out; it calls your service at callback.url",
+        "xcron 不执行命令或代码，请删除此项；它通过 callback.url 调用你的服务");
 
     public static readonly Wording NotNeeded = new("xcron has no such option, so leave it out", "xcron 没有这个选项，请删除");
 
@@ -67,6 +70,10 @@ internal static class GuessRefusals
         "send credentials in callback.headers, such as the header Authorization",
         "请把凭据写在 callback.headers 中，如请求头 Authorization");
 
+    public static readonly Wording Every2xxSucceeds = new(
+        "every 2xx is a success, so leave it out; list other statuses in callback.ok_status",
+        "所有 2xx 都算成功，请删除此项；其他状态码请写在 callback.ok_status 中");
+
     public static readonly Wording UsePause = new("use pauseTask or resumeTask", "请使用 pauseTask 或 resumeTask");
 
     public static readonly Wording UseCursor = new(
@@ -82,6 +89,12 @@ internal static class GuessRefusals
 
     public static Wording MeantFormat(object? format, object? meant) => new(
         "«format» is {0}; write ⟦\"format\": ⟧\"{1}\"", "«format» 不能是 {0}，请写 ⟦\"format\": ⟧\"{1}\"", format, meant);
+
+    public static Wording OneTimeAsSchedule(object? format) => new(
+        "«format» is {0}, which is one time; a periodic task needs a schedule such as \"0 8 * * *\"⟦. For one run, use "
+        + "createTask without type⟧",
+        "«format»（{0}）只是一个时间。周期任务需要 \"0 8 * * *\" 这样的周期⟦。只执行一次的任务请用 createTask 创建，并省略 type⟧",
+        format);
 
     public static Wording RunsOnlyOnce(object? delay) => new(
         "This task runs only once, in {0}. To repeat it, write \"@every {0}\".",

@@ -126,8 +126,7 @@ internal static class ScheduleRefusals
 
     public static Wording NearZone(object? zone) => new(", perhaps {0}", "，也许是 {0}", zone);
 
-    public static Wording AnyZone(IEnumerable<string> zones) =>
-        Wording.Join(" or ", " 或 ", zones.Select(Wording.Same));
+    public static Wording OrZone(object? zones, object? other) => new("{0} or {1}", "{0} 或 {1}", zones, other);
 
     public static readonly Wording ZoneExample = new(", such as Asia/Shanghai or UTC", "，如 Asia/Shanghai 或 UTC");
 
