@@ -38,17 +38,16 @@ internal static class BadCreates
 
     private static IEnumerable<object[]> Fields() =>
     [
-        [1000, "{}", "field \"type\" is missing"],
+        [1000, "{}", "field \"format\" is missing"],
         [1000, "{\"type\":1}", "field \"format\" is missing"],
-        [1000, Create(more: "\"retires\":{}"), "unknown field \"retires\"; did you mean \"retry\"?"],
+        [1000, Create(more: "\"retires\":{}"), "unknown field \"retires\"; write \"retry\": {"],
         [1000, Create(more: "\"Type\":2"), "unknown field \"Type\"; did you mean \"type\"?"],
         [1000, Create(more: "\"zzzzzzzzzzzz\":2"), "unknown field \"zzzzzzzzzzzz\"; known are type"],
         [1000, Create(more: "\"\":2"), "unknown field \"\""],
         [1000, Create(more: $"\"{new string('x', 5000)}\":2"), "…"],
         [1000, Create(more: "\"type\":2"), "field \"type\" is given twice"],
         [1000, Create(more: "\"typ\\u0065\":2"), "field \"type\" is given twice"],
-        [1000, Create(type: "\"once\""), "type is \"once\"; must be 1 (periodic) or 2 (once)"],
-        [1000, Create(type: "null"), "field \"type\" is missing"],
+        [1000, Create(type: "\"cron\""), "type is \"cron\"; must be 1 (periodic) or 2 (once)"],
         [1000, Create(type: "true"), "type is true"],
         [1020, Create(type: "3"), "type is 3; must be 1"],
         [1020, Create(type: "0"), "type is 0"],
@@ -96,7 +95,7 @@ internal static class BadCreates
         [1010, Create(type: "1", format: "\"hello\""), "format:"],
         [1010, Create(type: "1", format: "\"61 * * * *\""), "minute"],
         [1010, Create(type: "1", format: "\"0 0 30 2 *\""), "never"],
-        [1010, Create(type: "1", format: "\"+30m\""), "format:"],
+        [1010, Create(type: "1", format: "\"+30m\""), "which is one time"],
         [1010, Create(type: "1", format: "\"@reboot\""), "@reboot"],
         [1011, Create(type: "1", format: "\"0 1 * * *\"", more: "\"timezone\":\"Mars/Base\""), "Mars/Base"],
         [1011, Create(type: "1", format: "\"0 1 * * *\"", more: "\"timezone\":\"\""), "timezone"],
@@ -133,7 +132,7 @@ internal static class BadCreates
 
     private static IEnumerable<object[]> Callbacks() =>
     [
-        [1000, "{\"type\":2,\"format\":\"+30m\",\"callback\":\"x\"}", "callback is \"x\"; must be an object"],
+        [1000, "{\"type\":2,\"format\":\"+30m\",\"callback\":\"x\"}", "callback is a string; must be an object"],
         [1003, "{\"type\":2,\"format\":\"+30m\",\"callback\":null}", "\"callback.url\" is missing"],
         [1000, In("\"urls\":1"), "unknown field \"callback.urls\"; did you mean \"url\"?"],
         [1000, In("\"url\":\"x\""), "field \"callback.url\" is given twice"],

@@ -101,6 +101,9 @@ internal ref struct StrictJson
         return false;
     }
 
+    /// <summary>Like <see cref="NextEntry"/>, but also stops at an entry with null.</summary>
+    public bool NextEntryOrNull(out ReadOnlySpan<byte> name) => NextName(out name) && Advance();
+
     /// <summary>Moves to the next element of an array. False at the end.</summary>
     public bool NextElement() => Advance() && _reader.TokenType != JsonTokenType.EndArray;
 
@@ -255,8 +258,13 @@ internal ref struct StrictJson
     }
 
     /// <summary>Rejects the current value. The error names the field, the value and what is allowed.</summary>
-    public bool Refuse(FieldTable table, int field) =>
-        Fail(ApiError.BadRequest(FieldRefusals.Wrong(table.Path(field), ShownValue(), table.Expected(field))));
+    public bool Refuse(FieldTable table, int field)
+    {
+        var declared = table.Fields[field];
+        var shown = ShownValue(declared);
+        var error = ApiError.BadRequest(FieldRefusals.Wrong(table.Path(field), shown, table.Expected(field)));
+        return Fail(error with { IsAboutShape = declared is { Type: FieldType.Object, Fields: not null } });
+    }
 
     /// <summary>Rejects an entry of an object with arbitrary names.</summary>
     public bool RefuseEntry(FieldTable table, int field, ReadOnlySpan<byte> name, Wording why) =>
@@ -270,6 +278,10 @@ internal ref struct StrictJson
         JsonTokenType.String => $"\"{Shown(JsonEscapes.Readable(_reader.ValueSpan, MaxShownBytes + 1))}\"",
         _ => Shown(_reader.ValueSpan),
     };
+
+    /// <summary>Like <see cref="ShownValue()"/>, but hides a string that may be a secret.</summary>
+    public readonly Wording ShownValue(Field field) =>
+        field.MayHaveSecrets && IsString ? FieldRefusals.AString : ShownValue();
 
     public bool Fail(ApiError error)
     {

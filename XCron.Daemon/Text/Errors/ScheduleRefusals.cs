@@ -126,6 +126,8 @@ internal static class ScheduleRefusals
 
     public static Wording NearZone(object? zone) => new(", perhaps {0}", "，也许是 {0}", zone);
 
+    public static Wording OrZone(object? zones, object? other) => new("{0} or {1}", "{0} 或 {1}", zones, other);
+
     public static readonly Wording ZoneExample = new(", such as Asia/Shanghai or UTC", "，如 Asia/Shanghai 或 UTC");
 
     public static Wording UnknownZone(object? zone, object? hint) => new(

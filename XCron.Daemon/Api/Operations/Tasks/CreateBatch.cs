@@ -23,6 +23,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     // By the index in the command. Only for periodic tasks.
     private Dictionary<int, TakenDefaults>? _defaults;
 
+    // The same for the tasks that have no type, and a format such as "24h".
+    private List<int>? _bareDelays;
+
     public int Count { get; private set; }
 
     /// <summary>Creates the valid tasks. Empty if there are none.</summary>
@@ -84,6 +87,12 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
             _defaults[index - Refused.Count] = TakenDefaults.Of(in task);
         }
 
+        if (TaskTypes.IsBareDelay(in task))
+        {
+            _bareDelays ??= [];
+            _bareDelays.Add(index - Refused.Count);
+        }
+
         if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
         {
             _withRetry ??= [];
@@ -98,6 +107,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     public bool HasRetry(int indexInCommand) => _withRetry?.BinarySearch(indexInCommand) >= 0;
 
     public TakenDefaults DefaultsOf(int indexInCommand) => _defaults?.GetValueOrDefault(indexInCommand) ?? default;
+
+    /// <inheritdoc cref="TaskTypes.IsBareDelay"/>
+    public bool IsBareDelay(int indexInCommand) => _bareDelays?.BinarySearch(indexInCommand) >= 0;
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>
     /// <param name="written">The outcomes of the tasks in the command.</param>
