@@ -34,13 +34,14 @@ return await RunAsync(terminated.Token);
 
 async Task<int> RunAsync(CancellationToken stop)
 {
-    switch (ConfigurationLoader.Load(ProcessEnvironment.OfThisProcess(args)))
+    var environment = ProcessEnvironment.OfThisProcess(args) with { ProgramName = ProgramName.OfThisProcess() };
+    switch (ConfigurationLoader.Load(environment))
     {
         case ConfigurationOutcome.Print print:
             await Console.Out.WriteAsync(print.Text);
             return 0;
         case ConfigurationOutcome.Refused refused:
-            await Console.Error.WriteAsync(refused.Message);
+            await Console.Error.WriteAsync(ProgramName.PutInto(refused.Message, environment.ProgramName));
             return ConfigurationOutcome.Refused.ExitCode;
         case ConfigurationOutcome.Run run:
             if (PoolThreads.StartAll() is { } shortage)

@@ -22,7 +22,7 @@ internal sealed class HiddenProblemTests : CommandFixture
         await CreateAsync("a");
 
         Assert.That((broken.Exit, own.Exit, (await Pipe.RunAsync("status")).Exit), Is.EqualTo((1, 1, 0)));
-        Assert.That(broken.Output, Does.Contain("This concerns pay/b (@after a)"));
+        Assert.That(broken.Output, Does.Contain("Affected task: pay/b (@after a)"));
     }
 
     [Test]

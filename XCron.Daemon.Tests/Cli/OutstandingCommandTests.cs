@@ -56,7 +56,7 @@ internal sealed class OutstandingCommandTests : CommandFixture
         var done = await Pipe.RunAsync("resume", "shop/leap");
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(status.Output, Does.Match(@"are paused\s+This concerns shop/leap"));
+        Assert.That(status.Output, Does.Match(@"are paused\s+Affected task: shop/leap"));
         Assert.That(
             (string[])[named.Output, filtered.Output, done.Output],
             Has.All.Match(@"The run for 20\d\d-02-29 09:00:00 starts at once. Skipped: \d+ run"));

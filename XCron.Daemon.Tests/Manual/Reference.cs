@@ -134,8 +134,8 @@ internal static partial class Reference
     private static void WriteSettings(MarkdownPage page)
     {
         page.Block("# Settings");
-        page.Block("`xcron --help` shows the same. [Installing](../start/installing.md#settings) says where to put "
-            + "them.");
+        page.Block("`xcron help settings` shows the same. [Installing](../start/installing.md#settings) says where "
+            + "to put them.");
         foreach (var section in Settings.All.GroupBy(static key => key.Section))
         {
             page.Block($"## {(section.Key.Length == 0 ? "Without a section" : section.Key)}");

@@ -13,7 +13,9 @@ internal static partial class PublicNames
         var names = new SortedSet<string>(StringComparer.Ordinal);
         var document = await daemon.GetAsync("/openapi/v1.json");
         Collect(document, "api", names, document.GetProperty("components").GetProperty("schemas"));
-        var help = await PrintAsync([.. daemon.Program, "--help"]);
+        var help = await PrintAsync([.. daemon.Program, "--help"])
+            + await PrintAsync([.. daemon.Program, "help", "settings"])
+            + await PrintAsync([.. daemon.Program, "help", "recover"]);
         names.UnionWith(Flag().Matches(help).Select(static flag => $"server {flag}"));
         await CollectAsync(daemon.Program, [], names);
         return names;

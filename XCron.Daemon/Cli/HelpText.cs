@@ -12,15 +12,15 @@ internal static class HelpText
     public static string PathOf(Command command) =>
         command.Parents.FirstOrDefault() is Command parent ? $"{PathOf(parent)} {command.Name}" : command.Name;
 
-    public static void Show(CliCommand command, Terminal terminal)
+    public static void Show(CliCommand command, Terminal terminal, Func<string, string> withProgramName)
     {
         var columns = Math.Min(terminal.Width ?? MaxColumns, MaxColumns);
         var isRoot = !command.Parents.Any();
-        foreach (var line in Cells.Wrap($"{command.Description}. {command.Remarks}", columns))
+        foreach (var line in Cells.Wrap(withProgramName($"{command.Description}. {command.Remarks}"), columns))
             terminal.Line(line);
 
         Heading("Usage");
-        terminal.Line($"  {UsageOf(command)}");
+        terminal.Line($"  {withProgramName(UsageOf(command))}");
         Section("Commands", command.Subcommands, each => each.Name);
         Section("Arguments", command.Arguments.Where(each => each.Description is not null), each => each.Name);
         Section("Options", isRoot ? [] : command.Options, UsageOf);
@@ -28,7 +28,7 @@ internal static class HelpText
         if (command.Examples.Count > 0)
             Heading("Examples");
         foreach (var example in command.Examples)
-            terminal.Line($"  {example}");
+            terminal.Line($"  {withProgramName(example)}");
 
         void Heading(string text)
         {
@@ -43,7 +43,9 @@ internal static class HelpText
             if (shown.Count == 0)
                 return;
             Heading(heading);
-            terminal.Pairs([.. shown.Select(each => ((Styled)$"  {usage(each)}", (Styled)each.Description))], columns);
+            var pairs = shown.Select(
+                each => ((Styled)$"  {usage(each)}", (Styled)withProgramName(each.Description ?? "")));
+            terminal.Pairs([.. pairs], columns);
         }
     }
 

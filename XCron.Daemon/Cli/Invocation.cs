@@ -10,7 +10,11 @@ namespace XCron.Daemon.Cli;
 /// <param name="Terminal">The standard streams.</param>
 /// <param name="Variable">Returns a variable of the environment, or null.</param>
 /// <param name="Time">The clock and the local time zone.</param>
-internal sealed record Shell(Terminal Terminal, Func<string, string?> Variable, TimeProvider Time);
+internal sealed record Shell(Terminal Terminal, Func<string, string?> Variable, TimeProvider Time)
+{
+    /// <summary>Puts the name by which the program was started into the commands of a text.</summary>
+    public Func<string, string> WithProgramName { get; init; } = static text => text;
+}
 
 /// <summary>One execution of a command: its arguments, its terminal and its connection.</summary>
 internal sealed class Invocation(ParseResult arguments, Shell shell, CancellationToken interrupt) : IDisposable
@@ -60,6 +64,9 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
 
     public string? Variable(string name) => shell.Variable(name);
 
+    /// <inheritdoc cref="Shell.WithProgramName"/>
+    public string WithProgramName(string text) => shell.WithProgramName(text);
+
     /// <summary>From now on, times are shown in a task's zone.</summary>
     /// <param name="zone">The zone of the first task of the chain.</param>
     /// <param name="hasReadDate">
@@ -69,7 +76,7 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     public void ShowTimesIn(Zone zone, bool hasReadDate = true)
     {
         var now = Times.Now;
-        var there = new LocalTimes(shell.Time, zone.Clock);
+        var there = new LocalTimes(shell.Time, zone);
         if (hasReadDate && (Times.Problem is not null || there.WithOffset(now) != Times.WithOffset(now)))
             Terminal.Note($"Dates and times are in the task's zone, {zone.Timezone}.");
         Times = there;

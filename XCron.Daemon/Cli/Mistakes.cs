@@ -8,13 +8,6 @@ namespace XCron.Daemon.Cli;
 /// <summary>Explains what is wrong with the arguments, and what was probably meant.</summary>
 internal static partial class Mistakes
 {
-    /// <summary>Words that people use for one option.</summary>
-    private static readonly string[][] Synonyms =
-    [
-        ["--from", "--since"], ["--to", "--until"], ["--schedule", "--cron", "--format"],
-        ["--timezone", "--zone", "--tz"], ["--body", "--data"], ["--attempts", "--retries"],
-    ];
-
     /// <summary>If the user wants help, only unknown words are mistakes. Missing or invalid values are not.</summary>
     public static void ThrowIfAny(ParseResult parsed, bool wantsHelp)
     {
@@ -46,43 +39,75 @@ internal static partial class Mistakes
         return Number().Matches(written).All(match => numbers.Remove(match.Value));
     }
 
-    [GeneratedRegex("[0-9]+")]
-    private static partial Regex Number();
-
-    private static string? Unknown(ParseResult parsed)
+    /// <summary>The first word that looks like an option, but is none of the command. It may have "=VALUE".</summary>
+    public static string? UnknownOption(ParseResult parsed)
     {
         // The parser takes a misspelt option for an argument. "delete --dryrun x" must not delete x.
-        var command = parsed.CommandResult.Command;
         var values = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(result => result.Tokens);
 
         // Words after "--" are meant as arguments, whatever they look like.
         var literal = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Select(token => token.Value);
         var words = values.Select(token => token.Value).Concat(parsed.UnmatchedTokens).Except(literal);
-        var option = words.FirstOrDefault(LooksLikeOption)?.Split('=')[0];
+        return words.FirstOrDefault(LooksLikeOption);
+    }
 
+    [GeneratedRegex("[0-9]+")]
+    private static partial Regex Number();
+
+    private static string? Unknown(ParseResult parsed)
+    {
+        var command = parsed.CommandResult.Command;
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
-        {
-            // "xcron recover" is not in the tree of commands, so it is added at the top level.
-            var names = command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
-            return Suggest(
-                $"\"{UrlSecrets.Hide(word)}\" is not a command", word,
-                command.Parents.Any() ? names : names.Append("recover"));
-        }
-
-        if (option is not null)
-        {
-            var names = command.Options.Union(GlobalOptions.All).Select(each => each.Name);
-            var message = $"{option} is not an option of \"{HelpText.PathOf(command)}\"";
-            var synonym = Array.Find(Synonyms, same => same.Contains(option))?.Intersect(names).FirstOrDefault();
-            return synonym is null ? Suggest(message, option, names) : Ask(message, synonym);
-        }
+            return RefuseCommand(parsed, word);
+        if (UnknownOption(parsed) is { } option)
+            return RefuseOption(parsed, option);
 
         var extra = parsed.UnmatchedTokens.Select(UrlSecrets.Hide).FirstOrDefault();
         if (extra is null)
             return null;
-        return command.Arguments.Count == 0
-            ? $"\"{HelpText.PathOf(command)}\" takes only options, not \"{extra}\""
-            : $"\"{extra}\" is one argument too many. Put a value with spaces or * in quotes";
+        var advice = CommandGuesses.AdviceFor(parsed);
+        if (command.Arguments.Count == 0)
+            return Words.Join("; ", $"\"{HelpText.PathOf(command)}\" takes only options, not \"{extra}\"", advice);
+        return advice is null
+            ? $"\"{extra}\" is one argument too many. Put a value with spaces or * in quotes"
+            : $"there is one argument too many; {advice}";
+    }
+
+    private static string RefuseCommand(ParseResult parsed, string word)
+    {
+        var message = $"\"{UrlSecrets.Hide(word)}\" is not a command";
+        if (CommandGuesses.AdviceFor(parsed) is { } advice)
+            return $"{message}; {advice}";
+
+        var command = parsed.CommandResult.Command;
+        var names = command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name).ToList();
+
+        // "xcron recover" is not in the tree of commands, so it is added at the top level.
+        if (!command.Parents.Any())
+            names.Add("recover");
+        var suggestion = Suggest(message, word, names);
+        return suggestion == message ? $"{message}. The commands are {string.Join(", ", names)}" : suggestion;
+    }
+
+    /// <param name="parsed">The whole line.</param>
+    /// <param name="written">The option, perhaps with "=" and its value.</param>
+    private static string RefuseOption(ParseResult parsed, string written)
+    {
+        var command = parsed.CommandResult.Command;
+        var parts = written.Split('=', 2);
+        var option = parts[0];
+        var value = parts.ElementAtOrDefault(1)
+            ?? parsed.Tokens.Select(token => token.Value).SkipWhile(word => word != written).ElementAtOrDefault(1);
+        var message = $"{option} is not an option of \"{HelpText.PathOf(command)}\"";
+        if (OptionGuesses.AdviceFor(command, option, value) is { } advice)
+            return $"{message}; {advice}";
+
+        // A word that has a meaning of its own is no typo.
+        var isOfOtherCommand = parsed.RootCommandResult.Command.Subcommands
+            .Any(other => other.Options.Any(each => each.Name == option));
+        return isOfOtherCommand || OptionGuesses.Knows(option)
+            ? message
+            : Suggest(message, option, command.Options.Union(GlobalOptions.All).Select(each => each.Name));
     }
 
     /// <summary>True for "--dryrun" and "-x", but not for "-" or "-1".</summary>

@@ -107,14 +107,21 @@ internal static class Words
         _ => status,
     };
 
-    /// <summary>A time in a table. It is exact in a pipe or in a task's zone, and otherwise short.</summary>
+    /// <summary>A time in a table that names its zone. It is short, except in a pipe or a task's zone.</summary>
     public static Styled Cell(this Invocation cli, Moment? moment)
     {
         if (moment is not { } time)
             return Nothing;
-        var isPipe = cli.Terminal.Width is null;
-        return isPipe || cli.Times.IsOfTask ? cli.Times.Exact(time) : cli.Times.Short(time);
+        if (cli.Times.IsOfTask)
+            return cli.Times.WithOffset(time);
+        return cli.Terminal.Width is null ? cli.Times.WithoutZone(time) : cli.Times.Short(time);
     }
+
+    /// <summary>Null unless the field of a task is a time in Unix seconds.</summary>
+    public static string? TimeOfField(this Invocation cli, string path, JsonElement value) =>
+        path is "start_at" or "end_at" && value.ValueKind == JsonValueKind.Number
+            ? cli.Times.WithOffset(value.Deserialize(ResponseJson.TypeOf<Moment>()))
+            : null;
 
     /// <summary>When the next attempt comes. One whose time has passed waits for its service or its queue.</summary>
     public static string? NextAttempt(this Invocation cli, Moment? moment, Func<Moment, string> format)
@@ -125,7 +132,7 @@ internal static class Words
     }
 
     public static string NameOf(this Invocation cli, TaskTime time) =>
-        $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Cell(time.ScheduledTime).Text}";
+        $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Times.WithOffset(time.ScheduledTime)}";
 
     /// <summary>What follows the name of a run that is sent again.</summary>
     public static string WithBody(RunResponse? run) => run is { OwnBody: true } ? " with its own body" : "";

@@ -124,6 +124,9 @@ internal sealed record Finding
     /// <summary>The family, even if only one task is concerned, so that a second task joins the incident.</summary>
     internal string? FamilyKey { get; init; }
 
+    /// <summary>Whether the family, used as a pattern, selects the same tasks in this state.</summary>
+    internal bool MatchSelectsSame { get; init; }
+
     /// <summary>Whether it deserves no alert now, but has not ended either.</summary>
     internal bool OnlyKeepsAlertOpen { get; init; }
 

@@ -47,7 +47,9 @@ internal static class FamilyMessages
         var message = latest with
         {
             Title = error.Length == 0 ? title
-                : new($"{title.English}: {error}", $"{title.Chinese}：{StoredErrors.InChinese(error)}"),
+                : new(
+                    $"{title.English}: {RunMessages.AfterFailed(error)}",
+                    $"{title.Chinese}：{StoredErrors.InChinese(error)}"),
             Body = found.Run is null ? Wording.None
                 : Wording.Sentences(
                     AlertMessages.Latest(latest.Title).WithFullStop(), latest.Body, BacklogMessages.OfMissed(found)),
@@ -69,7 +71,8 @@ internal static class FamilyMessages
             return CommandLines.ForTasks("get", [only]);
         if (found.Match is null && found.Family is null)
             return $"xcron list --state {state} --type once";
-        return CommandLines.ForFamily("list", new() { Family = found.Family, Match = found.Match, State = state });
+        var match = found.MatchSelectsSame ? found.Match ?? found.Family : found.Match;
+        return CommandLines.ForFamily("list", new() { Family = found.Family, Match = match, State = state });
     }
 
     private static Wording NameOf(Finding found) =>
@@ -131,6 +134,7 @@ internal static class FamilyMessages
             return new($"They wait for {endpoint}.", $"它们在等待 {endpoint}。");
 
         var inChinese = StoredErrors.InChinese(error);
+        error = RunMessages.AfterFailed(error);
         return found.UrlChanged
             ? new(
                 $"The last attempt went to an earlier URL, and failed: {error}. The next goes to {endpoint}.",

@@ -505,6 +505,7 @@ internal static class FindingMessages
         var rest = found.More ? new(" and more", " 等")
             : found.Count > tasks.Length ? new($" and {found.Count - tasks.Length} more", $" 等 {found.Count} 个任务")
             : Wording.None;
-        return new($"This concerns {names.English}{rest.English}.", $"涉及 {names.Chinese}{rest.Chinese}。");
+        var label = tasks.Length == 1 && rest.English.Length == 0 ? "Affected task" : "Affected tasks";
+        return new($"{label}: {names.English}{rest.English}.", $"涉及 {names.Chinese}{rest.Chinese}。");
     }
 }

@@ -28,12 +28,14 @@ internal static class RunMessages
         var zone = ZoneCatalog.TryFind(run.Timezone ?? "", out var found) ? found : Zone.Utc;
         var body = Wording.Sentences(
             StateOf(run, zone, BlockedBy(run, waiters ?? [])),
-            LastFailureOf(run),
             run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
             run.FormerBody ? new("It still sends the body from before the update.", "它发送的仍是修改之前的请求体。") : null,
             PauseOf(run),
             EndOfPause(run.PausedUntil, zone),
             WorkOf(run),
+
+            // A chat cuts the end of a long message, so the texts of the service come after the cautions.
+            LastFailureOf(run),
             AnswerOf(run));
         return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
     }
@@ -43,6 +45,17 @@ internal static class RunMessages
         until is { } end && InWords.TimeInZone(end.UnixMs, zone) is var time
             ? new($"The pause ends on {time.English}.", $"暂停将在 {time.Chinese}结束。")
             : null;
+
+    /// <summary>An error after the word "failed", which the stored error of a long job would repeat.</summary>
+    public static string AfterFailed(string error)
+    {
+        const string JobFailed = "the job failed";
+        if (error == JobFailed)
+            return "the job gave no reason";
+        return error.StartsWith($"{JobFailed}: ", StringComparison.Ordinal)
+            ? $"the job reported{error[JobFailed.Length..]}"
+            : error;
+    }
 
     private static bool TitleShowsError(TaskTime run) =>
         run.Cause is RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped;
@@ -83,7 +96,9 @@ internal static class RunMessages
             RunCauses.Skipped => new("was skipped", "已跳过"),
             RunCauses.Cancelled => new("was cancelled", "已取消"),
             _ when run.Outstanding => new("is outstanding", "已逾期"),
-            RunCauses.Running => new("is running", "执行中"),
+            RunCauses.Running when run.Waiting > 0 => new("is still running, and blocks other runs", "仍在执行，阻塞了其他执行"),
+            RunCauses.Running => new("is still running", "仍在执行"),
+            _ when run.Waiting > 0 => new("is waiting, and blocks other runs", "等待中，阻塞了其他执行"),
             _ => new("is waiting", "等待中"),
         };
         var error = run.Error is null ? Wording.None : ErrorOf(run.Error, MaxErrorBytes);
@@ -143,7 +158,7 @@ internal static class RunMessages
             $"，阻塞了 {string.Join("、", named)} {(hasMore ? "等任务" : "")}的 {run.Waiting} 次执行");
     }
 
-    private static Wording? PauseOf(TaskTime run)
+    public static Wording? PauseOf(TaskTime run)
     {
         if (run.PausedBy is null)
             return null;
@@ -156,10 +171,12 @@ internal static class RunMessages
     }
 
     /// <summary>Why xcron advises no retry. Null if there is no such reason.</summary>
-    private static Wording? CautionOf(TaskTime run) => run.Caution switch
+    public static Wording? CautionOf(TaskTime run) => run.Caution switch
     {
         Cautions.DayIsDone => new("Its day has succeeded at another hour.", "当天已在其他钟点执行成功。"),
         Cautions.DayHasOtherRun => new("Its day has a run at another hour.", "当天在其他钟点另有一次执行。"),
+        Cautions.RunIsNearby => new(
+            "The schedule has changed, and a later run may be for the same period.", "计划已经修改，之后的一次执行可能属于同一周期。"),
         Cautions.PastDeadline => new("Its deadline has passed, so xcron will not send it.", "已过最晚开始时间，xcron 不会再发送。"),
         Cautions.PausedByPerson =>
             new("A person has paused the task, and may be doing the work by hand.", "有人暂停了任务，可能正在手工处理。"),
@@ -173,7 +190,7 @@ internal static class RunMessages
         _ => null,
     };
 
-    private static Wording? WorkOf(TaskTime run)
+    public static Wording? WorkOf(TaskTime run)
     {
         var detail = run.WorkDetail is { } own && ErrorOf(own, MaxErrorBytes) is var error
             ? new($" ({error.English})", $"（{error.Chinese}）")
@@ -256,7 +273,7 @@ internal static class RunMessages
     }
 
     private static Wording ErrorOf(string error, int maxBytes) =>
-        new(Cut(error, maxBytes), Cut(StoredErrors.InChinese(error), maxBytes));
+        new(Cut(AfterFailed(error), maxBytes), Cut(StoredErrors.InChinese(error), maxBytes));
 
     private static string Cut(string text, int maxBytes) => Utf8Text.CutVisibly(PlainText.Of(text), maxBytes);
 }

@@ -9,7 +9,7 @@ internal sealed class ConfigurationErrorsTests
 
     [TestCase("http_prot = 1", "1: http_prot is not a setting; did you mean http_port?")]
     [TestCase("HTTP-Port = 1", "1: HTTP-Port is not a setting; did you mean http_port?")]
-    [TestCase("colour = 1", "1: colour is not a setting; xcron_server --help lists them all.")]
+    [TestCase("colour = 1", "1: colour is not a setting; xcron help settings lists them all.")]
     [TestCase("[peer]\nslef = \"\"", "2: [peer] slef is not a setting; did you mean [peer] self?")]
     [TestCase("self = \"\"", "1: self is not a setting; did you mean [peer] self?")]
     [TestCase("[log]\n\nraft_dir = \"x\"",

@@ -34,17 +34,38 @@ internal sealed class ConfigurationTextTests
 
     [TestCase("--help")]
     [TestCase("-h")]
-    public void Help_shows_every_option_with_its_default(string ask)
+    public void Help_has_the_commands_and_the_start_of_a_server_in_70_lines(string ask)
     {
         using var configuration = new LoadedConfiguration();
 
         var help = ((ConfigurationOutcome.Print)configuration.Load("--http_port", "1", ask)).Text;
 
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(help.Split('\n'), Has.Length.AtMost(70).And.All.Length.AtMost(120));
+        Assert.That(help.Split('\n').Take(6), Has.One.StartWith("  status "));
+        Assert.That(help, Does.Contain("--conf FILE").And.Contain("help settings").And.Contain("help recover"));
+    }
+
+    [TestCase("help", "recover")]
+    [TestCase("recover", "--help")]
+    public void Recover_has_its_own_help(params string[] arguments)
+    {
+        using var configuration = new LoadedConfiguration();
+
+        Assert.That(((ConfigurationOutcome.Print)configuration.Load(arguments)).Text, Does.Contain("recover --rejoin"));
+    }
+
+    [Test]
+    public void Help_shows_every_option_with_its_default()
+    {
+        using var configuration = new LoadedConfiguration();
+
+        var help = ((ConfigurationOutcome.Print)configuration.Load("help", "settings")).Text;
+
         using (Assert.EnterMultipleScope())
         {
             foreach (var key in Settings.All)
                 Assert.That(help, Does.Contain($"\n  {key.Option} "), key.Path);
-            Assert.That(help.Split('\n').Take(6), Has.One.StartWith("  status "));
             Assert.That(help, Does.Contain("\n  --http_port 8000\n"));
             Assert.That(help, Does.Contain("\n  --peer.peer_hosts \"\"\n"));
             Assert.That(help, Does.Contain("\n  --callback.deny 169.254.0.0/16,fe80::/10,"));

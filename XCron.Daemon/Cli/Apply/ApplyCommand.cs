@@ -54,7 +54,7 @@ internal static class ApplyCommand
         var plan = await SendAsync(cli, path, file, isDryRun: true);
         var differs = plan.Data.Changes.Count > 0;
         if (!cli.IsJson || (differs && !isDryRun))
-            new PlanView(cli).Show(plan.Data, file["set"]);
+            await new PlanView(cli).ShowAsync(plan.Data, file["set"]);
         if (isDryRun || !differs)
         {
             if (cli.IsJson)

@@ -12,6 +12,11 @@ internal sealed class PlanView(Invocation cli)
     private const string Indent = "    ";
 
     private readonly List<Styled[]> _lines = [];
+    private readonly TaskZones _zones = new(cli.Api);
+
+    // The zone of the task that is being shown, before and after its change. Null if it has none.
+    private string? _oldZone;
+    private string? _newZone;
 
     /// <summary>Such as "2 created, 1 updated, 0 deleted, 57 unchanged."</summary>
     public static string Totals(ApplyResponse plan)
@@ -22,13 +27,13 @@ internal sealed class PlanView(Invocation cli)
             $"{plan.Changes.Count(change => change.Action == action)} {(plan.DryRun ? $"to {action}" : $"{action}d")}";
     }
 
-    public void Show(ApplyResponse plan, string? set)
+    public async Task ShowAsync(ApplyResponse plan, string? set)
     {
         Line(Styled.Dim($"Set {set} on {cli.Api.Node}"));
         foreach (var change in plan.Changes)
         {
             Line();
-            Add(change);
+            await AddAsync(change);
         }
 
         Line();
@@ -39,14 +44,16 @@ internal sealed class PlanView(Invocation cli)
         Write();
     }
 
-    public void Show(ApplyChange change)
+    public async Task ShowAsync(ApplyChange change)
     {
-        Add(change);
+        await AddAsync(change);
         Write();
     }
 
-    private void Add(ApplyChange change)
+    private async Task AddAsync(ApplyChange change)
     {
+        await FindZonesAsync(change);
+        var times = cli.Times.In(_newZone ?? _oldZone);
         var verb = change.Action switch
         {
             "create" => Styled.Green("+ create "),
@@ -69,15 +76,27 @@ internal sealed class PlanView(Invocation cli)
         }
 
         if (change.NextRunBefore is { } old && old != change.NextRunAfter)
-            Line(Styled.Dim($"{Indent}  next run was {cli.Times.Full(old)}"));
+            Line(Styled.Dim($"{Indent}  next run was {TimeOf(old)}"));
         if (change.NextRunAfter is { } next)
-            Line(Styled.Dim($"{Indent}  next run is  {cli.Times.Full(next)}"));
+            Line(Styled.Dim($"{Indent}  next run is  {TimeOf(next)}"));
         else if (change is { Action: "update", NextRunBefore: not null })
             Line(Styled.Dim($"{Indent}  no next run is planned"));
 
         // Only the update of a calendar has an effect on runs, and a node of 0.3 does not send it.
         foreach (var line in change.Effect is { } effect ? CalendarEffectView.Lines(effect, cli.Times) : [])
             Line([Indent, .. line]);
+
+        string TimeOf(Moment time) => $"{cli.Times.Beside(times, time)} ({times.Relative(time)})";
+    }
+
+    private async Task FindZonesAsync(ApplyChange change)
+    {
+        _oldZone = change.Before?.GetValueOrDefault("timezone")?.Parse().GetString();
+        _newZone = change.After?.GetValueOrDefault("timezone")?.Parse().GetString();
+        var showsTimes = (change.NextRunBefore ?? change.NextRunAfter) is not null
+            || change.Fields.Any(static field => field is "format" or "start_at" or "end_at");
+        if (change is { Kind: "task", Action: not "create" } && showsTimes && (_oldZone ?? _newZone) is null)
+            _oldZone = _newZone = await _zones.FindAsync("name", change.Name);
     }
 
     private static string[] DatesOf(JsonElement? dates) =>
@@ -135,18 +154,21 @@ internal sealed class PlanView(Invocation cli)
         }
 
         if (before is not null)
-            Line(Indent, Styled.Red($"- {path} = {Readable(path, before.Value)}"));
+            Line(Indent, Styled.Red($"- {path} = {Readable(path, before.Value, _oldZone)}"));
         if (after is not null)
-            Line(Indent, Styled.Green($"+ {path} = {Readable(path, after.Value)}"));
+            Line(Indent, Styled.Green($"+ {path} = {Readable(path, after.Value, _newZone)}"));
     }
 
     /// <summary>
     /// A value as people read it. Strings are quoted anew, because a node escapes characters such as emoji in them. A
     /// body is not, because a node passes it on as it was written.
     /// </summary>
-    private string Readable(string path, JsonElement value) => path switch
+    private string Readable(string path, JsonElement value, string? zone) => path switch
     {
-        "start_at" or "end_at" => TomlText.Time(value, cli.Times),
+        "start_at" or "end_at" => TomlText.Time(value, cli.Times.In(zone)),
+        "format" when zone is not null && value.GetString() is [not '@', ..] format =>
+            $"{FileValue.Quote(format)} ({zone})",
+        _ when Lengths.OfField(path, value) is { } length => length,
         "callback.expect" when value.ValueKind == JsonValueKind.String => FileValue.Quote(value.GetString()!),
         _ when IsInBody(path) => TomlText.Compact(value),
         _ => value.ValueKind == JsonValueKind.String ? FileValue.Quote(value.GetString()!) : TomlText.Compact(value),

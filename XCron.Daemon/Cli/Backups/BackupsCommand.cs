@@ -60,7 +60,7 @@ internal static class BackupsCommand
         foreach (var (name, bytes) in clusters.SelectMany(cluster => cluster.Files.Take(limit)))
         {
             var time = new Moment(name.Time.ToUnixTimeMilliseconds());
-            table.Add(name.Cluster, cli.Times.Exact(time), Words.Number(bytes), name.ToString());
+            table.Add(name.Cluster, cli.Times.WithOffset(time), Words.Number(bytes), name.ToString());
         }
 
         table.WriteTo(cli.Terminal);

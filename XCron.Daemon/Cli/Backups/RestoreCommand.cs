@@ -133,7 +133,7 @@ internal static class RestoreCommand
             var when = cli.Get(Paused) ? "as soon as you resume them" : "at once";
             yield return Styled.Yellow($"Late, and sent {when}: {Words.Count(found.Overdue, "task")}.");
             foreach (var task in found.OverdueTasks)
-                yield return $"  {task.Name ?? task.TaskId}  {cli.Times.Exact(task.ScheduledTime)}";
+                yield return $"  {task.Name ?? task.TaskId}  {cli.Times.WithOffset(task.ScheduledTime)}";
             if (found.Overdue > found.OverdueTasks.Count)
                 yield return $"  and {Words.Number(found.Overdue - found.OverdueTasks.Count)} more";
         }
@@ -163,7 +163,7 @@ internal static class RestoreCommand
         if (found.Replaced > tasks.Count)
             yield return $"  and {Words.Number(found.Replaced - tasks.Count)} more";
 
-        string Times(IEnumerable<Moment> times) => string.Join(", ", times.Select(time => cli.Times.Exact(time)));
+        string Times(IEnumerable<Moment> times) => string.Join(", ", times.Select(time => cli.Times.WithOffset(time)));
     }
 
     private static long NumberOf(RejectedLine line) => line.Line;

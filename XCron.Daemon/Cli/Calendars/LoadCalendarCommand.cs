@@ -63,7 +63,7 @@ internal static class LoadCalendarCommand
         var differs = change.Fields.Count > 0;
         WarnOfGaps(cli, result.Data);
         if (differs)
-            new PlanView(cli).Show(change);
+            await new PlanView(cli).ShowAsync(change);
         if (differs && !cli.IsDryRun)
             result = await CalendarQuestion.SaveAsync(cli, stored, request, result);
 

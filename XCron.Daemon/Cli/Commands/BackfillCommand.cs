@@ -47,7 +47,7 @@ internal static class BackfillCommand
     /// <summary>Such as "running, 3 of 10 done, at pay/export of 2026-12-04 01:00:00".</summary>
     public static string Describe(Invocation cli, BackfillProgress progress) => Words.Join(
         ", ", progress.State, $"{Words.Number(progress.Done)} of {Words.Number(progress.Total)} done",
-        progress.ScheduledTime is { } time ? $"at {progress.Step} of {cli.Times.Exact(time)}" : null);
+        progress.ScheduledTime is { } time ? $"at {progress.Step} of {cli.Times.WithOffset(time)}" : null);
 
     private static async Task<int> RunAsync(Invocation cli)
     {
@@ -60,9 +60,10 @@ internal static class BackfillCommand
         if (cli.Get(Cancel))
             return await CancelAsync(cli, task, body);
 
-        if (TimeArgument.DateOf(cli.Get(From)) > TimeArgument.DateOf(cli.Get(To)))
-            throw CommandException.Usage($"--to is {cli.Get(To)}; must not be before --from");
         var zone = (await TaskDates.FindFirstAsync(cli.Api, task)).Text("timezone") ?? "UTC";
+        var times = cli.Times.In(zone);
+        if (TimeArgument.DateOf(cli.Get(From), times) > TimeArgument.DateOf(cli.Get(To), times))
+            throw CommandException.Usage($"--to is {cli.Get(To)}; must not be before --from");
         body["since"] = EdgeOf(cli, From, zone);
         body["until"] = EdgeOf(cli, To, zone);
         body["again"] = cli.Get(Again);
@@ -131,7 +132,7 @@ internal static class BackfillCommand
     {
         // The end of a range is excluded in the API, so --to gets one more day or millisecond.
         var extra = option == To ? 1 : 0;
-        if (TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date)
+        if (TimeArgument.DateOf(cli.Get(option), cli.Times.In(zone)) is { Year: < 9999 } date)
             return $"{date.AddDays(extra):O} 00:00 {zone}";
         if (cli.GetLocalTime(option, zone) is { } time)
             return $"{time.AddMilliseconds(extra):yyyy-MM-dd HH:mm:ss.fff} {zone}";

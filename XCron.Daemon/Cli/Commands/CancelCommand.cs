@@ -19,8 +19,9 @@ internal static class CancelCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var (task, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
+        (await TaskDates.OfAsync(cli, task.Data)).ShowInZone();
         var run = named?.Data ?? await FindOpenAsync(cli, task.Data);
-        var what = $"the run of {task.Data.Label} for {cli.Times.Exact(run.ScheduledTime)}";
+        var what = $"the run of {task.Data.Label} for {cli.Times.WithOffset(run.ScheduledTime)}";
         if (run.EndTime is not null && run.Status != "cancelled")
             throw new CommandException(ExitCode.Failed, $"{what} has already ended: {run.StatusWord}");
         var body = new JsonObject { ["run_id"] = run.RunId };
@@ -49,7 +50,9 @@ internal static class CancelCommand
             _ => throw new CommandException(ExitCode.Usage, $"{task.Label} has {open.Count} open runs; name one")
             {
                 Details =
-                    [.. open.Select(run => $"{run.RunId}  {cli.Times.Exact(run.ScheduledTime)}  {run.StatusWord}")],
+                [
+                    .. open.Select(run => $"{run.RunId}  {cli.Times.WithOffset(run.ScheduledTime)}  {run.StatusWord}"),
+                ],
             },
         };
     }

@@ -34,7 +34,7 @@ internal sealed class ChangeCommand(string verb)
         "--prefix pay/ --dry-run");
 
     public static readonly CliCommand Delete = new ChangeCommand("delete").Define(
-        "Delete tasks", "It asks first. The history of their runs is deleted too.", "--tag env:test --yes");
+        "Delete tasks", "It asks first. \"xcron history\" still shows their runs.", "--tag env:test --yes");
 
     private string Verb => char.ToUpperInvariant(verb[0]) + verb[1..];
 
@@ -54,7 +54,10 @@ internal sealed class ChangeCommand(string verb)
         if (hasNames == hasFilter)
             throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix, but not both");
 
-        var until = verb == "pause" ? await EndOfAsync(cli, names is [var only] ? only : null) : null;
+        var onlyName = names is [var only] ? only : null;
+        if (verb == "resume")
+            (await TaskDates.OfNameAsync(cli, onlyName)).ShowInZone();
+        var until = verb == "pause" ? await EndOfAsync(cli, onlyName) : null;
         var outcome = hasFilter ? await ChangeMatchingAsync(cli, until) : await ChangeNamedAsync(cli, names, until);
         if (until is { } end && outcome.Changed > 0)
             Say(cli, $"The pause ends at {cli.Times.Full(end)}.");
@@ -69,11 +72,11 @@ internal sealed class ChangeCommand(string verb)
 
     private static async Task<Moment?> EndOfAsync(Invocation cli, string? name)
     {
+        var dates = await TaskDates.OfNameAsync(cli, name, Until);
+        var until = dates.GetEnd(Until);
+        dates.ShowInZone();
         if (cli.Get(For) is not { } length)
         {
-            var dates = await TaskDates.OfNameAsync(cli, name, Until);
-            var until = dates.GetEnd(Until);
-            dates.ShowInZone();
             return until?.UnixMs <= cli.Times.Now.UnixMs
                 ? throw CommandException.Usage(
                     $"--until is {cli.Times.Full(until.Value)}; must be in the future. For a duration, use --for")
@@ -254,7 +257,7 @@ internal sealed class ChangeCommand(string verb)
         Say(cli, $"{Verb}d {task.Label}.{(isRunning ? " A run is still in progress." : "")}{EffectOf(cli, match)}");
 
     private static string EffectOf(Invocation cli, MatchedTask resumed) =>
-        (resumed.RunsNow is { } time ? $" The run for {cli.Times.Exact(time)} starts at once." : "")
+        (resumed.RunsNow is { } time ? $" The run for {cli.Times.WithOffset(time)} starts at once." : "")
         + (resumed.Missed > 0 ? $" Skipped: {Words.Count(resumed.Missed, "run")}." : "");
 
     private static string StartsNow(ChangeTasksResponse outcome) =>

@@ -51,13 +51,21 @@ internal static class ChangesCommand
 
         dates.ShowInZone();
         var table = new Table(
-            "TIME", "ACTION", new("WHAT", MinCells: Words.NameCells), new("BY", MinCells: 12),
-            new("DETAIL", MinCells: 20));
+            Column.OfTimes("TIME"), "ACTION", new("WHAT", MinCells: Words.NameCells), new("BY", MinCells: 12),
+            new("DETAIL", MinCells: 20))
+        {
+            Zone = cli.Times.ZoneOfTable,
+        };
+        var zones = new TaskZones(cli.Api);
         await foreach (var (change, _) in changes.ReadAsync())
         {
+            // The journal has the zone only if it has changed too.
+            var lacksZone = change is { Kind: "task", Fields: { } fields } && fields.Contains("format")
+                && !fields.Contains("timezone");
+            var zone = lacksZone ? await zones.FindAsync("task_id", change.TaskId) : null;
             table.Add(
                 cli.Cell(change.Time), change.Action, SubjectOf(change), Words.Who(change.By, change.User),
-                DetailOf(cli, change));
+                Words.Join("; ", DetailOf(cli, change), zone is null ? null : $"its zone is now {zone}"));
         }
 
         table.WriteTo(cli.Terminal);
@@ -89,18 +97,21 @@ internal static class ChangesCommand
         "; ",
         [
             change.Note is { } note ? $"\"{note}\"" : null,
-            change.ScheduledTime is { } time ? $"for {cli.Times.Exact(time)}" : null,
-            change.Until is { } until ? $"until {cli.Times.Exact(until)}" : null,
+            change.ScheduledTime is { } time ? $"for {cli.Times.WithOffset(time)}" : null,
+            change.Until is { } until ? $"until {cli.Times.WithOffset(until)}" : null,
             change.Debts > 0 ? $"no longer waits for {Words.Count(change.Debts, "run")}" : null,
-            .. ValuesOf(change),
+            .. ValuesOf(cli, change),
         ]);
 
     /// <summary>The body of a run replaces nothing, so it has no old value.</summary>
-    private static IEnumerable<string> ValuesOf(JournalChange change) => change is { Action: "run", After: { } after }
-        ? after.Keys.Select(field => $"{field}: {ValueOf(after, field)}")
-        : (change.Fields ?? []).Select(
-            field => $"{field}: {ValueOf(change.Before, field)} -> {ValueOf(change.After, field)}");
+    private static IEnumerable<string> ValuesOf(Invocation cli, JournalChange change) =>
+        change is { Action: "run", After: { } after }
+            ? after.Keys.Select(field => $"{field}: {ValueOf(cli, after, field)}")
+            : (change.Fields ?? []).Select(
+                field => $"{field}: {ValueOf(cli, change.Before, field)} -> {ValueOf(cli, change.After, field)}");
 
-    private static string ValueOf(IReadOnlyDictionary<string, RawJson>? values, string field) =>
-        values?.GetValueOrDefault(field)?.Parse().GetRawText() ?? "none";
+    private static string ValueOf(Invocation cli, IReadOnlyDictionary<string, RawJson>? values, string field) =>
+        values?.GetValueOrDefault(field)?.Parse() is { } value
+            ? Lengths.OfField(field, value) ?? cli.TimeOfField(field, value) ?? value.GetRawText()
+            : "none";
 }

@@ -6,18 +6,24 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class CliProgram
 {
     /// <summary>
-    /// Whether the arguments are a command, even a misspelt one. All others are for the server or for recover. This
-    /// runs at every start of a server, so it does not load the parser.
+    /// Whether the arguments are a command, even a misspelt one. All others are for the server or for recover, and
+    /// so is their help. This runs at every start of a server, so it does not load the parser.
     /// </summary>
     public static bool Handles(IReadOnlyList<string> arguments) =>
-        arguments is [var first, ..] && first != "recover"
+        arguments is [var first, ..] && first != "recover" && arguments is not ["help", "settings" or "recover"]
         && (!first.StartsWith('-')
             || first.Split('=')[0] is "--url" or "--ca-file" or "--key-file" or "--proxy"
-                or "--json" or "--yes" or "-y" or "--dry-run" or "--note");
+                or "--json" or "--yes" or "-y" or "--dry-run" or "--note"
+
+                // These are refused, but with the right option of a command, and not as settings.
+                or "--server" or "--endpoint" or "--token" or "--api-key" or "-o" or "-v" or "-V");
 
     public static Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments)
     {
-        var shell = new Shell(ProcessTerminal.Open(), Environment.GetEnvironmentVariable, TimeProvider.System);
+        var shell = new Shell(ProcessTerminal.Open(), Environment.GetEnvironmentVariable, TimeProvider.System)
+        {
+            WithProgramName = static text => ProgramName.PutInto(text, ProgramName.OfThisProcess()),
+        };
         return Signals.RunAsync(interrupt => RunAsync(arguments, shell, interrupt), shell.Time);
     }
 
@@ -36,11 +42,14 @@ internal static class CliProgram
                 Mistakes.ThrowIfAny(parsed, wantsHelp);
             if (wantsHelp || command.Run is null)
             {
-                HelpText.Show(command, terminal);
+                HelpText.Show(command, terminal, shell.WithProgramName);
                 return wantsHelp ? ExitCode.Ok : ExitCode.Usage;
             }
 
-            return command.Options.Contains(OutputFile.Option) && parsed.GetValue(OutputFile.Option) is { } path
+            var path = command.Options.Contains(OutputFile.Option) ? parsed.GetValue(OutputFile.Option) : null;
+            if (path is "json" or "yaml" or "csv" or "toml" or "wide")
+                terminal.Warn($"--output names a file, so this writes the file \"{path}\". For JSON, use --json");
+            return path is not null
                 ? await OutputFile.WriteAsync(path, file => InvokeAsync(shell with { Terminal = terminal.Into(file) }))
                 : await InvokeAsync(shell);
 
@@ -60,7 +69,7 @@ internal static class CliProgram
         }
         catch (CommandException error)
         {
-            terminal.Error(error.Message, error.Details);
+            terminal.Error(shell.WithProgramName(error.Message), error.Details.Select(shell.WithProgramName));
             return error.Exit;
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

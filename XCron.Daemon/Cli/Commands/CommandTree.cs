@@ -11,7 +11,7 @@ internal static class CommandTree
     public static readonly CliCommand Root = new("xcron", "Look at a running xcron cluster, and control it")
     {
         Remarks = "If the cluster has API keys, put yours into XCRON_API_KEY. \"xcron help COMMAND\" explains a "
-            + "command. Without a command, xcron starts a server; \"xcron --help\" shows its settings.",
+            + "command. Without a command, xcron starts a server; \"xcron help settings\" shows its settings.",
         Examples = ["xcron status", "xcron runs --status failed --since 2h", "xcron retry pay/settle --wait"],
         Takes =
         [

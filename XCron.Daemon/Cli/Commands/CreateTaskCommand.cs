@@ -86,7 +86,7 @@ internal static class CreateTaskCommand
             _ => $"Would create {cli.Get(Name)}, which calls {cli.Get(Url)}.",
         });
         foreach (var change in plan.Replaced ? plan.Changes ?? [] : [])
-            new PlanView(cli).Show(change);
+            await new PlanView(cli).ShowAsync(change);
         if (isPeriodic && plan is { Replaced: false, Existing: false })
             PreviewCommand.Show(cli, await PreviewAsync(cli));
         return ExitCode.Ok;
@@ -112,7 +112,10 @@ internal static class CreateTaskCommand
         if (task.IsPeriodic)
             cli.Terminal.Paragraph(task.Description);
         if (task.NextRunTime is { } next)
-            cli.Terminal.Line($"Next run: {cli.Times.Exact(next)}, {cli.Times.Relative(next)}.");
+        {
+            var time = cli.Times.Beside(cli.Times.In(task.Text("timezone")), next);
+            cli.Terminal.Line($"Next run: {time}, {cli.Times.Relative(next)}.");
+        }
     }
 
     /// <summary>"24h" is a delay, although it looks like an interval. Whoever writes "+24h" knows that.</summary>
@@ -130,6 +133,7 @@ internal static class CreateTaskCommand
             ("format", cli.Get(Schedule)),
             ("timezone", cli.Get(TaskOptions.Timezone)),
             ("calendar", cli.Get(TaskOptions.Calendar)),
+            ("day_off", cli.Get(TaskOptions.DayOff)),
             ("count", ShownRuns));
 
         // The response of the create has already shown these warnings.

@@ -131,7 +131,7 @@ internal static class DismissCommand
                 Details =
                 [
                     .. from run in runs.Take(MaxListed)
-                       select $"{cli.Times.Exact(run.ScheduledTime)}  {run.Cause ?? run.Error}",
+                       select $"{cli.Times.WithOffset(run.ScheduledTime)}  {run.Cause ?? run.Error}",
                 ],
             },
         };

@@ -189,8 +189,8 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     }
 
     private string LossOf(string verb, TaskResponse task, List<Moment> times) =>
-        $"{task.Label} {verb} never run for {string.Join(", ", times.Take(MaxNamed).Select(cli.Times.Exact))}"
+        $"{task.Label} {verb} never run for {string.Join(", ", times.Take(MaxNamed).Select(cli.Times.WithOffset))}"
         + (times.Count <= MaxNamed ? "."
-            : times.Count >= MaxCounted ? $" and all later times up to {cli.Times.Exact(time)}."
-            : $" and {times.Count - MaxNamed} more, up to {cli.Times.Exact(times[^1])}.");
+            : times.Count >= MaxCounted ? $" and all later times up to {cli.Times.WithOffset(time)}."
+            : $" and {times.Count - MaxNamed} more, up to {cli.Times.WithOffset(times[^1])}.");
 }

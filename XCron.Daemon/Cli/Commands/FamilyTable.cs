@@ -21,7 +21,11 @@ internal static class FamilyTable
     public static void Show(Invocation cli, FamilyListResponse list, int rows)
     {
         var table = new Table(
-            new("FAMILY", MinCells: Words.NameCells), "TASKS", "FAILING", "NEXT RUN", new("ERROR", MinCells: 12));
+            new("FAMILY", MinCells: Words.NameCells), "TASKS", "FAILING", Column.OfTimes("NEXT RUN"),
+            new("ERROR", MinCells: 12))
+        {
+            Zone = cli.Times.ZoneOfTable,
+        };
         foreach (var family in list.Families.Take(rows))
         {
             table.Add(

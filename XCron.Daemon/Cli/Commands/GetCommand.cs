@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -69,6 +70,9 @@ internal static class GetCommand
         var method = callback.TryGetProperty("method", out var given) ? given.GetString() : "POST";
         var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed", Dismissed: false } last ? last : null);
 
+        // A follower has the zone of its chain.
+        var zone = task.Predecessor is not null && cli.Times.IsOfTask ? cli.Times.ZoneName : task.Text("timezone");
+
         // The answer, the worker and the log are those of this run.
         var detailedRun = failed ?? task.CurrentRun ?? task.LastRun;
         var runs = await RunsCommand.TableOfAsync(
@@ -86,7 +90,7 @@ internal static class GetCommand
                 ("paused at", Full(cli, task.PauseTime)),
                 ("paused until", Full(cli, task.PausedUntil)),
                 ("pause note", task.PauseNote),
-                ("schedule", Words.Join("  ", task.IsPeriodic ? task.Format : "once", task.Text("timezone"))),
+                ("schedule", Words.Join("  ", task.IsPeriodic ? task.Format : "once", zone)),
                 ("", Styled.Dim(task.IsPeriodic ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),
                 ("next attempt", cli.NextAttempt(task.NextAttemptTime, cli.Times.Full)),
@@ -98,6 +102,7 @@ internal static class GetCommand
                 ("backfill", BackfillOf(cli, task)),
                 ("blocked", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
                 ("next repair", NextRepairOf(cli, task)),
+                ("caution", Styled.Yellow(failed is null ? null : CautionMessages.Of(failed))),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
                 ("last answer", detailedRun?.Answer),
@@ -106,7 +111,7 @@ internal static class GetCommand
                 ("followers", await FollowersAsync(cli.Api, [.. task.Followers ?? []])),
                 ("callback", $"{method} {callback.GetProperty("url").GetString()}"),
                 .. from option in task.Options
-                   from line in LinesOf(option.Key, option.Value.Parse())
+                   from line in LinesOf(cli, option.Key, option.Value.Parse())
                    where !ShownAbove.Contains(line.Path, StringComparer.Ordinal)
                    select ((Styled)line.Path, (Styled)Shorten(cli, line.Value)),
                 ("created", Full(cli, task.CreateTime)),
@@ -140,7 +145,7 @@ internal static class GetCommand
             ("task", Words.Join("  ", run.Name ?? run.TaskId, run.Title)),
             ("status", run.Outcome),
             ("repair", run.NeedsRepair ? $"xcron retry {run.RunId}" : null),
-            ("caution", Styled.Yellow(run.Caution?.Replace('_', ' '))),
+            ("caution", Styled.Yellow(CautionMessages.Of(run))),
             ("waits for", run.WaitsFor is { } wait ? cli.NameOf(wait) : null),
             ("work", WorkOf(run)),
             ("detail", run.Detail),
@@ -199,17 +204,15 @@ internal static class GetCommand
     }
 
     /// <summary>Every option is shown by its name in the API, so a new one needs no change here.</summary>
-    private static IEnumerable<(string Path, string Value)> LinesOf(string path, JsonElement value) => path switch
+    private static IEnumerable<(string Path, string Value)> LinesOf(
+        Invocation cli, string path, JsonElement value) => path switch
     {
-        "callback" => value.EnumerateObject().SelectMany(field => LinesOf($"{path}.{field.Name}", field.Value)),
+        "callback" => value.EnumerateObject().SelectMany(field => LinesOf(cli, $"{path}.{field.Name}", field.Value)),
         "callback.headers" => [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name}: ***")))],
         "callback.body" => [(path, value.GetRawText() is var body and not "{}" ? body : "")],
         "tags" => [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name}:{field.Value}")))],
         "needs" => [(path, string.Join(", ", value.EnumerateArray()))],
-        "retry" or "async" =>
-        [
-            (path, Words.Join(", ", value.EnumerateObject().Select(one => $"{one.Name} {one.Value.GetRawText()}"))),
-        ],
+        _ when (Lengths.OfField(path, value) ?? cli.TimeOfField(path, value)) is { } readable => [(path, readable)],
         _ => [(path, value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText())],
     };
 }

@@ -12,7 +12,7 @@ internal static class HelpCommand
     {
         var parsed = CommandTree.Parse(cli.Get(Words) ?? []);
         Mistakes.ThrowIfAny(parsed, wantsHelp: true);
-        HelpText.Show((CliCommand)parsed.CommandResult.Command, cli.Terminal);
+        HelpText.Show((CliCommand)parsed.CommandResult.Command, cli.Terminal, cli.WithProgramName);
         return Task.FromResult(ExitCode.Ok);
     }
 }

@@ -63,15 +63,19 @@ internal static class HistoryCommand
     /// <summary>The latest rows, as xcron get shows them.</summary>
     public static void Show(Invocation cli, IEnumerable<PastRunResponse> rows)
     {
-        var table = NewTable();
+        var table = NewTable(cli);
         foreach (var row in rows)
             table.Add(CellsOf(cli, row, showsTask: true));
         table.WriteTo(cli.Terminal);
     }
 
-    private static Table NewTable() => new(
-        "ENDED", new("TASK", MinCells: Words.NameCells), "STATUS", new("SCHEDULED", IsOptional: true),
-        new("RUN ID", IsOptional: true), new("DETAIL", MinCells: 24));
+    private static Table NewTable(Invocation cli) => new(
+        Column.OfTimes("ENDED"), new("TASK", MinCells: Words.NameCells), "STATUS",
+        new("SCHEDULED", IsOptional: true) { HasTimes = true }, new("RUN ID", IsOptional: true),
+        new("DETAIL", MinCells: 24))
+    {
+        Zone = cli.Times.ZoneOfTable,
+    };
 
     private static Styled[] CellsOf(Invocation cli, PastRunResponse row, bool showsTask) =>
     [
@@ -175,7 +179,7 @@ internal static class HistoryCommand
     private static async Task WriteTableAsync(Invocation cli, Listing<PastRunResponse> rows, bool showsTask)
     {
         const int MaxRows = 10_000;
-        var table = NewTable();
+        var table = NewTable(cli);
         var count = 0L;
         await foreach (var (row, _) in rows.ReadAsync())
         {
@@ -183,7 +187,7 @@ internal static class HistoryCommand
             if (++count % MaxRows != 0)
                 continue;
             table.WriteTo(cli.Terminal);
-            table = NewTable();
+            table = NewTable(cli);
             table.HasHeadings = false;
         }
 

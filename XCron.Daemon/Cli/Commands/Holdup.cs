@@ -91,7 +91,7 @@ internal sealed record Holdup(TaskTime Root)
     {
         if (Root.Message is null)
         {
-            return $"The run of {Label ?? "another team's task"} for {times.Exact(Root.ScheduledTime)} has not "
+            return $"The run of {Label ?? "another team's task"} for {times.WithOffset(Root.ScheduledTime)} has not "
                 + $"succeeded ({Root.Cause}), and blocks {Words.Count(Root.Waiting, "later run")}.";
         }
 

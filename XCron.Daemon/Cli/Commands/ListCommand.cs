@@ -65,8 +65,12 @@ internal static class ListCommand
         }
 
         var table = new Table(
-            new("NAME", MinCells: Words.NameCells), "STATE", "NEXT RUN", "LAST", "TOOK",
-            new("SCHEDULE", MinCells: 11, IsOptional: true), new("TITLE", MinCells: 10, IsOptional: true));
+            new("NAME", MinCells: Words.NameCells), "STATE", Column.OfTimes("NEXT RUN"), "LAST", "TOOK",
+            new("SCHEDULE", MinCells: 11, IsOptional: true), new("ZONE", IsOptional: true) { IsPartOfPrevious = true },
+            new("TITLE", MinCells: 10, IsOptional: true))
+        {
+            Zone = cli.Times.ZoneOfTable,
+        };
         await foreach (var (task, _) in tasks.ReadAsync())
         {
             // The column TOOK is filled only with --order slowdown.
@@ -76,9 +80,11 @@ internal static class ListCommand
                 cli.Cell(task.NextRunTime ?? task.NextAttemptTime),
                 task.LastRun?.Outcome ?? Words.Nothing,
                 cli.Get(Order) != "slowdown" ? null
-                    : task.Slowdown is { } slow ? $"{slow.Duration:0.#} s, usually {slow.Usual:0.#} s"
+                    : task.Slowdown is { } slow
+                        ? $"{Lengths.Of((decimal)slow.Duration)}, usually {Lengths.Of((decimal)slow.Usual)}"
                     : "as usual",
                 task.IsPeriodic ? task.Format : "once",
+                task is { IsPeriodic: true, IsManual: false, Predecessor: null } ? task.Text("timezone") : null,
                 task.Text("title"));
         }
 

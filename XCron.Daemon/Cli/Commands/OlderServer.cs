@@ -50,7 +50,7 @@ internal static class OlderServer
         if (run is null)
             await RunCommand.CheckDueTimeAsync(cli, task, at!.Value);
 
-        var what = $"{task.Label} for {cli.Times.Exact(run?.ScheduledTime ?? at!.Value)}";
+        var what = $"{task.Label} for {cli.Times.WithOffset(run?.ScheduledTime ?? at!.Value)}";
         var body = run is null
             ? new JsonObject { ["task_id"] = task.TaskId, ["scheduled_time"] = at.ToApi() }
             : new JsonObject { ["run_id"] = run.RunId };

@@ -27,7 +27,11 @@ internal static class OlderStatus
 
     private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)
     {
-        var table = new Table(new("OUTSTANDING", MinCells: Words.NameCells), "SCHEDULED", "CAUSE", "WORK");
+        var table = new Table(
+            new("OUTSTANDING", MinCells: Words.NameCells), Column.OfTimes("SCHEDULED"), "CAUSE", "WORK")
+        {
+            Zone = cli.Times.ZoneOfTable,
+        };
         foreach (var run in runs.Take(MaxShownTasks))
             table.Add(run.Name ?? run.TaskId, cli.Cell(run.ScheduledTime), run.Cause, run.Work ?? Words.Nothing);
         if (!table.IsEmpty)

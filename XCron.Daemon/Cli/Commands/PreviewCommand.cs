@@ -57,7 +57,7 @@ internal static class PreviewCommand
     public static void Show(Invocation cli, PreviewResponse preview)
     {
         cli.Terminal.Paragraph(Styled.Bold(preview.Description));
-        var table = new Table(preview.Timezone, new("LOCAL TIME", IsOptional: true), "FROM NOW");
+        var table = new Table(preview.Timezone, new($"YOUR TIME ({cli.Times.ZoneName})", IsOptional: true), "FROM NOW");
         var times = preview.Times.Zip(
             preview.LocalTimes,
             (time, text) => (Time: time, InScheduleZone: DateTimeOffset.Parse(text, CultureInfo.InvariantCulture)
@@ -66,7 +66,7 @@ internal static class PreviewCommand
         // The local time is shown only if this machine's zone differs from that of the schedule.
         var showsLocal = times.Exists(each => each.InScheduleZone != cli.Times.Format(each.Time, WithWeekday));
         foreach (var (time, inScheduleZone) in times)
-            table.Add(inScheduleZone, showsLocal ? cli.Times.Exact(time) : null, cli.Times.Relative(time));
+            table.Add(inScheduleZone, showsLocal ? cli.Times.WithoutZone(time) : null, cli.Times.Relative(time));
         table.WriteTo(cli.Terminal);
 
         var daysOff = (preview.DaysOff ?? []).Select(day => Words.Join(" to ", day.Date, day.MovedTo));

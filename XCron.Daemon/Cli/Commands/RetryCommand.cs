@@ -1,5 +1,6 @@
 using System.CommandLine;
 using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -88,7 +89,8 @@ internal static class RetryCommand
         if (task is { NextRepair: null, NextAttemptTime: { } attempt })
         {
             throw new CommandException(
-                ExitCode.Failed, $"{task.Label} is still retrying; its next attempt is at {cli.Times.Exact(attempt)}");
+                ExitCode.Failed,
+                $"{task.Label} is still retrying; its next attempt is at {cli.Times.WithOffset(attempt)}");
         }
 
         var next = task.NextRepair ?? throw new CommandException(
@@ -132,7 +134,7 @@ internal static class RetryCommand
         var reply = await PlanAsync(cli, request);
         var plan = reply.Data;
         var time = reply.Data.ScheduledTime!.Value;
-        var what = $"{task.Label} for {cli.Times.Exact(time)}";
+        var what = $"{task.Label} for {cli.Times.WithOffset(time)}";
 
         // Existing means that the run which the request asks for is already there, so nothing needs to be sent.
         if (plan.Existing)
@@ -146,6 +148,8 @@ internal static class RetryCommand
         var runId = plan.Repair == RepairWords.Retry ? plan.RunId : null;
         var run = runId is null ? null : (await cli.Api.FindRunAsync(plan.TaskId, runId, time))?.Data;
         what += Words.WithBody(run);
+        if (CautionMessages.OfWork(run?.Work) is { } caution)
+            cli.Terminal.Warn($"{caution} It gets the same run id again.");
 
         // If the time was unsettled in the dry run, the node must refuse it if it has been settled since. If it was
         // already settled then, the person is asking for it all the same.

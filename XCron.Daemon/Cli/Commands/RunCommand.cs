@@ -102,7 +102,7 @@ internal static class RunCommand
             at = plan?.ScheduledTime ?? at;
         var toRepeat = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at, plan) : null;
         var what = (toRepeat?.ScheduledTime ?? at) is { } time
-            ? $"{task.Label} for {cli.Times.Exact(time)}"
+            ? $"{task.Label} for {cli.Times.WithOffset(time)}"
             : task.Label;
         what += Words.WithBody(toRepeat);
         if (toRepeat is null && at is not null && !isOtherHour)
@@ -208,7 +208,7 @@ internal static class RunCommand
             return;
         var time = task.NextRepair?.ScheduledTime ?? failed.ScheduledTime;
         cli.Terminal.Warn(
-            $"the run of {task.Label} for {cli.Times.Exact(time)} has failed. A run for now has "
+            $"the run of {task.Label} for {cli.Times.WithOffset(time)} has failed. A run for now has "
             + $"another time and id. To try the failed one again: xcron retry {task.Label}");
         if (cli.Terminal.CanAsk)
             await cli.ConfirmAsync(task, question);
@@ -231,7 +231,7 @@ internal static class RunCommand
             ? "That run has succeeded. To repeat its day, use xcron backfill --again"
             : "Without --again, it gets one";
         return latest.Find(run => run.ScheduledTime == time) ?? throw new CommandException(
-            ExitCode.Failed, $"{task.Label} remembers no run for {cli.Times.Exact(time)}. {advice}");
+            ExitCode.Failed, $"{task.Label} remembers no run for {cli.Times.WithOffset(time)}. {advice}");
 
         // A failed run counts if the node says that it needs a repair, or says nothing about that. A run with another
         // status counts only if it needs a repair and is the open_failure of the task.

@@ -48,8 +48,11 @@ internal static class RunsCommand
         Invocation cli, Listing<TaskRunResponse> runs, bool showsTask, Action<TaskRunResponse>? onRow = null)
     {
         var table = new Table(
-            "SCHEDULED", new("TASK", MinCells: Words.NameCells), "STATUS", "TOOK", new("RUN ID", IsOptional: true),
-            new("WORKER", MinCells: 12), new("DETAIL", MinCells: showsTask ? 12 : 30));
+            Column.OfTimes("SCHEDULED"), new("TASK", MinCells: Words.NameCells), "STATUS", "TOOK",
+            new("RUN ID", IsOptional: true), new("WORKER", MinCells: 12), new("DETAIL", MinCells: showsTask ? 12 : 30))
+        {
+            Zone = cli.Times.ZoneOfTable,
+        };
         await foreach (var (run, _) in runs.ReadAsync())
         {
             onRow?.Invoke(run);

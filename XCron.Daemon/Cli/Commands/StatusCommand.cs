@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -56,7 +57,7 @@ internal static class StatusCommand
         var isBrief = terminal.Width is not null && causes.Length > MaxShownInFull;
         terminal.Pairs([.. shown.SelectMany(problem => LinesOf(cli, problem, Styled.Red("!"), isBrief))]);
         if (isCut)
-            terminal.Line($"   and {causes.Length - MaxShownProblems} more, which a pipe or --json shows");
+            terminal.Line(RestOf([.. causes[MaxShownProblems..].Select(index => problems[index])]));
         else if (isBrief)
             terminal.Line(Styled.Dim("   A pipe or --json shows the details."));
 
@@ -73,25 +74,42 @@ internal static class StatusCommand
     {
         var lines = found.Message!.Split('\n');
         if (found.CausedBy is not null)
-            return [(" ", Styled.Dim($"so: {lines[0]}"))];
+            return [(" ", Styled.Dim($"As a result: {lines[0]}"))];
 
         // A node of 0.5 sends one sentence with a full stop, which already says since when. Later nodes begin with a
         // title, which gets the time here, except for an outage.
         var needsTime = found.Kind != FindingKinds.Outage && !lines[0].EndsWith('.');
-        var since = found.Since is { } began && needsTime ? $", since {cli.Times.Short(began)}" : "";
+        var since = found.Since is { } began && needsTime ? $", since {cli.Times.ShortWithOffset(began)}" : "";
+
+        var next = found.Next?.Command is { } command ? $"Next: {cli.WithProgramName(command)}" : null;
 
         // Below the first line come the explanation, the next command, and the other commands. Null is no line.
-        // The brief form has only the next command, or the explanation if there is no such command.
-        string?[] rest =
+        // The brief form has only the caution and the next command, or the explanation if there is no such command.
+        string?[] rest = isBrief && next is not null ? BriefOf(cli, CautionMessages.Of(found), next) :
         [
-            isBrief && found.Next?.Command is not null ? null : ResponseValue.OrNull(string.Join(' ', lines[1..])),
-            found.Next?.Command is { } command ? $"Next: {command}" : null,
+            ResponseValue.OrNull(string.Join(' ', lines[1..])),
+            next,
             .. from action in found.Actions ?? []
                where !isBrief && action.Command is not null && action.Command != found.Next?.Command
-               from line in (string?[])[$"Or:   {action.Command}", action.Text is null ? null : $"      {action.Text}"]
+               let text = action.Text is null ? null : $"      {action.Text}"
+               from line in (string?[])[$"Or:   {cli.WithProgramName(action.Command!)}", text]
                select line,
         ];
         return [(mark, lines[0] + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
+    }
+
+    /// <summary>A caution shares the line of its command if both fit, so that the screen holds more problems.</summary>
+    private static string?[] BriefOf(Invocation cli, string? caution, string next)
+    {
+        var both = Words.Join(" ", caution, next);
+        return Cells.Count($"!  {both}") <= cli.Terminal.Width ? [both] : [caution, next];
+    }
+
+    private static string RestOf(Finding[] hidden)
+    {
+        var cautions = hidden.Count(static found => CautionMessages.Of(found) is not null);
+        var count = cautions == 0 ? $"{hidden.Length} more" : $"{hidden.Length} more ({cautions} with a caution)";
+        return $"   and {count}, which a pipe or --json shows";
     }
 
     private static IEnumerable<(string Label, string Text)> FactsOf(Invocation cli, Health health)
@@ -130,7 +148,7 @@ internal static class StatusCommand
             var runs = Counts(
                 (Total(rates.Ok), TaskWords.Succeeded), (Total(rates.Failed), "failed"),
                 (Total(rates.Skipped), "skipped"));
-            yield return ("runs", $"{runs} in the last {(int)rates.Seconds} s");
+            yield return ("runs", $"{runs} in the last {Lengths.Of((int)rates.Seconds)}");
 
             long Total(double perSecond) => (long)Math.Round(perSecond * rates.Seconds);
         }

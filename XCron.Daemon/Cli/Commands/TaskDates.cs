@@ -95,8 +95,8 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
     }
 
     private static bool IsDate(Invocation cli, Option<string> option) =>
-        TimeArgument.DateOf(cli.Get(option)) is { Year: > 1970 and < 9999 };
+        TimeArgument.DateOf(cli.Get(option), cli.Times) is { Year: > 1970 and < 9999 };
 
     private DateOnly? DayOf(Option<string> option) =>
-        zone is not null && IsDate(cli, option) ? TimeArgument.DateOf(cli.Get(option)) : null;
+        zone is not null && IsDate(cli, option) ? TimeArgument.DateOf(cli.Get(option), new(cli.Time, zone)) : null;
 }

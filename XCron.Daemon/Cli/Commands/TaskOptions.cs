@@ -38,6 +38,9 @@ internal static partial class TaskOptions
 
     public static readonly Option<string> Calendar = Options.Text("--calendar", "NAME", "Run only on working days");
 
+    public static readonly Option<string> DayOff =
+        Options.OneOf("--day-off", "RULE", "For runs on a day off:", "skip", "next", "previous");
+
     private static readonly Option<string> DoneWithin =
         Options.Text("--done-within", "DURATION", "Alert if a run has not succeeded this long after its time");
 
@@ -49,8 +52,8 @@ internal static partial class TaskOptions
 
     public static Option[] All =>
     [
-        Body, Text, OwnBody.FileOfText, Method, Header, Timeout, Attempts, RetryFor, Timezone, Calendar, DoneWithin,
-        InOrder, Queue, Title,
+        Body, Text, OwnBody.FileOfText, Method, Header, Timeout, Attempts, RetryFor, Timezone, Calendar, DayOff,
+        DoneWithin, InOrder, Queue, Title,
     ];
 
     /// <summary>An error of the node begins with a field. This names the option for that field instead.</summary>
@@ -95,6 +98,7 @@ internal static partial class TaskOptions
         ("title", cli.Get(Title)),
         ("timezone", cli.Get(Timezone)),
         ("calendar", cli.Get(Calendar)),
+        ("day_off", cli.Get(DayOff)),
         ("done_within", cli.Get(DoneWithin)),
         ("in_order", cli.Get(InOrder) ? true : null),
         ("retry", RetryOf(cli)),

@@ -96,7 +96,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         foreach (var row in rows)
         {
             table.Add(
-                cli.Times.Exact(row.ScheduledTime), Words.Status(row.StatusWord), row.Work ?? Words.Nothing,
+                cli.Times.WithOffset(row.ScheduledTime), Words.Status(row.StatusWord), row.Work ?? Words.Nothing,
                 row.InDoubt ? Styled.Yellow("left out") : row.Repair, row.Detail);
         }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Times;
 
@@ -9,7 +10,8 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>Reads a time in every form of the API. Without a zone it is local, as the commands show it.</summary>
 internal static class TimeArgument
 {
-    private const string Expected = "a time such as \"2026-12-24 08:00\", 2026-12-24, 08:00 (today) or 2h (ago)";
+    private const string Expected =
+        "a time such as \"2026-12-24 08:00\", 2026-12-24, yesterday, 08:00 (today) or 2h (ago)";
 
     /// <summary>Null if the option was not given. A duration without a sign is in the past.</summary>
     public static Moment? GetTime(this Invocation cli, Option<string> option) =>
@@ -19,7 +21,7 @@ internal static class TimeArgument
     /// <param name="option">Such as --until.</param>
     /// <param name="isIncluded">Whether the result is the last moment of the range, or the first after it.</param>
     public static Moment? GetEnd(this Invocation cli, Option<string> option, bool isIncluded = false) =>
-        DateOf(cli.Get(option)) is { Year: < 9999 } date
+        DateOf(cli.Get(option), cli.Times) is { Year: < 9999 } date
             ? new Moment(Read(cli, option, $"{date.AddDays(1):O}").UnixMs - (isIncluded ? 1 : 0))
             : cli.GetTime(option);
 
@@ -45,11 +47,18 @@ internal static class TimeArgument
         return DateTime.UnixEpoch.AddMilliseconds(time.UnixMs);
     }
 
-    /// <summary>Null unless the text is a date without a time.</summary>
-    public static DateOnly? DateOf(string? text) =>
-        DateOnly.TryParseExact(text, ["yyyy-M-d", "yyyy/M/d"], CultureInfo.InvariantCulture, default, out var date)
+    /// <summary>Null unless the text is a date without a time, or a word for one.</summary>
+    /// <param name="text">As it was typed.</param>
+    /// <param name="times">Has the zone in which "today" is meant.</param>
+    public static DateOnly? DateOf(string? text, LocalTimes times) => text?.ToLowerInvariant() switch
+    {
+        "yesterday" => times.Today.AddDays(-1),
+        "today" => times.Today,
+        "tomorrow" => times.Today.AddDays(1),
+        _ => DateOnly.TryParseExact(text, ["yyyy-M-d", "yyyy/M/d"], CultureInfo.InvariantCulture, default, out var date)
             ? date
-            : null;
+            : null,
+    };
 
     /// <summary>As the value of a parameter or field.</summary>
     public static string? ToApi(this Moment? moment) => moment is { } time ? UnixTime.Format(time.UnixMs) : null;
@@ -60,7 +69,7 @@ internal static class TimeArgument
 
         // A date alone means its midnight, and a time of day alone means today.
         var text = given;
-        if (DateOf(given) is { } date)
+        if (DateOf(given, cli.Times) is { } date)
             text = $"{date:O} 00:00";
         else if (TimeOnly.TryParseExact(given, ["H:mm", "H:mm:ss"], CultureInfo.InvariantCulture, default, out var at))
             text = string.Create(CultureInfo.InvariantCulture, $"{cli.Times.Format(now, "yyyy-MM-dd")} {at:HH:mm:ss}");

@@ -3,6 +3,7 @@ using System.Net.ServerSentEvents;
 using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -35,6 +36,7 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
     private static async Task<int> RunAsync(Invocation cli)
     {
         var task = cli.Get(OnlyTask) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
+        (await TaskDates.OfAsync(cli, task)).ShowInZone();
         var query = TaskFilters.Query(cli);
 
         // The node filters only by a prefix of the name. Show drops the other tasks that begin with it.
@@ -45,9 +47,11 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
         var request = ApiRequest.Get("events", query);
         for (var events = await cli.Api.OpenAsync(request); ; events = await ConnectAgainAsync(cli, request))
         {
-            cli.Terminal.Note(Styled.Dim($"Watching {cli.Api.Node}. Press Ctrl-C to stop."));
+            cli.Terminal.Note(
+                Styled.Dim($"Watching {cli.Api.Node}. Times are in {cli.Times.ZoneName}. Press Ctrl-C to stop."));
             await watch.ReadAsync(events);
-            cli.Terminal.Warn($"lost the connection at {cli.Times.Short(cli.Times.Now)}; runs may be missing");
+            cli.Terminal.Warn(
+                $"lost the connection at {cli.Times.ShortWithOffset(cli.Times.Now)}; runs may be missing");
             cli.Api.SkipNode();
         }
     }
@@ -108,12 +112,14 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
         else if (kind == "cluster")
             ShowNodes(Read<ClusterResponse>(json));
         else if (kind == "reset")
-            cli.Terminal.Warn($"too many runs at {cli.Times.Format(cli.Times.Now, "HH:mm")}; some are left out");
+            cli.Terminal.Warn($"too many runs at {cli.Times.Format(cli.Times.Now, "HH:mm zzz")}; some are left out");
     }
 
     private void ShowRun(TaskRunResponse run)
     {
-        var detail = Words.Join("  ", run.Took, run.Detail);
+        // The end of a long line is cut, so the caution comes first.
+        var caution = run.Status == "failed" ? CautionMessages.OfWork(run.Work) : null;
+        var detail = Words.Join("  ", run.Took, caution, run.Detail);
         if (run.RunId is { } id)
         {
             if (_shown.GetValueOrDefault(id) == run.StatusWord + detail)

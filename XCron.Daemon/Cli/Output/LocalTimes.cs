@@ -14,12 +14,14 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
     private const int MaxOffsetMinutes = 14 * 60;
 
     private readonly ZoneClock? _zone = LocalZone.Find(tz, time);
+    private readonly string _name = tz?.TrimStart(':') ?? time.LocalTimeZone.Id;
 
     /// <summary>For the zone of a task.</summary>
-    public LocalTimes(TimeProvider time, ZoneClock zone)
+    public LocalTimes(TimeProvider time, Zone zone)
         : this(time, tz: null, static _ => { })
     {
-        _zone = zone;
+        _zone = zone.Clock;
+        _name = zone.Timezone;
         IsOfTask = true;
     }
 
@@ -34,6 +36,23 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
         ? $"TZ is \"{tz}\", which is not a zone such as Asia/Shanghai, a rule such as CST-8, or the file of a zone"
         : null;
 
+    /// <summary>Such as "Europe/Berlin". A rule or a file has no such name, and gives "UTC+01:00".</summary>
+    public string ZoneName
+    {
+        get
+        {
+            if (_zone is null || _name is "" or "UTC" or "Etc/UTC")
+                return "UTC";
+            var isName = _name.Contains('/') && !Path.IsPathRooted(_name) && !_name.Contains(',');
+            return isName ? _name : Format(Now, "'UTC'zzz");
+        }
+    }
+
+    /// <summary>The zone that a table must name. Null if each time shows its offset.</summary>
+    public string? ZoneOfTable => IsOfTask ? null : ZoneName;
+
+    public DateOnly Today => DateOnly.FromDateTime(Local(Now).Date);
+
     public Moment Now => new(time.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>
@@ -44,8 +63,20 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
     public Moment? Find(long localMs) =>
         _zone is null ? null : new Moment((_zone.FirstReached(localMs / 1000) * 1000) + (localMs % 1000));
 
-    /// <summary>Such as "2026-12-24 08:00:00", with the offset in the zone of a task.</summary>
-    public string Exact(Moment moment) => IsOfTask ? WithOffset(moment) : Format(moment, "yyyy-MM-dd HH:mm:ss");
+    /// <summary>The times of a task's zone. These times if it has none, or if this machine does not know it.</summary>
+    public LocalTimes In(string? zone) =>
+        zone is not null && ZoneCatalog.TryFind(zone, out var found) ? new(time, found) : this;
+
+    /// <summary>For previews: the time in a task's zone, and then the reader's if it differs.</summary>
+    public string Beside(LocalTimes ofTask, Moment moment) => ofTask.WithOffset(moment) == WithOffset(moment)
+        ? WithOffset(moment)
+        : $"{ofTask.WithOffset(moment)}, your time {WithOffset(moment)}";
+
+    /// <summary>Such as "2026-12-24 08:00:00". Only for a table that names its zone.</summary>
+    public string WithoutZone(Moment moment) => Format(moment, "yyyy-MM-dd HH:mm:ss");
+
+    /// <summary>Such as "08:00:00 +08:00" or "Dec 24 08:00 +08:00".</summary>
+    public string ShortWithOffset(Moment moment) => $"{Short(moment)} {Format(moment, "zzz")}";
 
     /// <summary>Such as "2026-12-24 08:00:00 +08:00".</summary>
     public string WithOffset(Moment moment) => Format(moment, "yyyy-MM-dd HH:mm:ss zzz");

@@ -13,6 +13,12 @@ internal sealed class Table(params Column[] columns)
     /// <summary>False if it continues another table.</summary>
     public bool HasHeadings { get; set; } = true;
 
+    /// <summary>
+    /// The zone of its times, or null. A terminal gets a line above the table, to keep the columns narrow. A pipe gets
+    /// it in the heading of the column, so that the rows still begin in the second line.
+    /// </summary>
+    public string? Zone { get; init; }
+
     public bool IsEmpty => _rows.Count == 0;
 
     public void Add(params Styled[] row) => _rows.Add(row);
@@ -23,8 +29,12 @@ internal sealed class Table(params Column[] columns)
         if (IsEmpty)
             return;
 
-        var widths = Widths(terminal.Width ?? int.MaxValue);
-        Styled[] headings = [.. columns.Select(column => Styled.Dim(column.Heading))];
+        var isPipe = terminal.Width is null;
+        if (Zone is not null && HasHeadings && !isPipe)
+            terminal.Line(Styled.Dim($"Times are in {Zone}."));
+        Styled[] headings = [.. columns.Select(column => Styled.Dim(
+            column.HasTimes && Zone is not null && isPipe ? $"{column.Heading} ({Zone})" : column.Heading))];
+        var widths = Widths(headings, terminal.Width ?? int.MaxValue);
         foreach (var row in HasHeadings ? _rows.Prepend(headings) : _rows)
         {
             var pieces = new List<Styled>();
@@ -46,13 +56,13 @@ internal sealed class Table(params Column[] columns)
     }
 
     /// <summary>The width of each column; 0 if it is left out.</summary>
-    private int[] Widths(int available)
+    private int[] Widths(Styled[] headings, int available)
     {
         var widths = new int[columns.Length];
-        foreach (var (index, column) in columns.Index())
+        for (var index = 0; index < columns.Length; index++)
         {
             var widest = _rows.Select(row => Cells.Count(row[index].Text)).DefaultIfEmpty().Max();
-            widths[index] = widest == 0 ? 0 : Math.Max(widest, column.Heading.Length);
+            widths[index] = widest == 0 ? 0 : Math.Max(widest, headings[index].Text.Length);
         }
 
         // To fit, first drop optional columns, then cut columns down to their MinCells, and at last down to two cells.
@@ -61,6 +71,8 @@ internal sealed class Table(params Column[] columns)
         {
             if (columns[index].IsOptional)
                 widths[index] = least[index] = 0;
+            if (columns[index].IsPartOfPrevious)
+                widths[index - 1] = least[index - 1] = 0;
         }
 
         Shrink(widths, least, available);
@@ -88,5 +100,12 @@ internal sealed class Table(params Column[] columns)
 /// <param name="IsOptional">Whether to leave it out if the table does not fit. The last one goes first.</param>
 internal sealed record Column(string Heading, int MinCells = int.MaxValue, bool IsOptional = false)
 {
+    /// <summary>Whether an optional column takes the one before it along when it is left out.</summary>
+    public bool IsPartOfPrevious { get; init; }
+
+    public bool HasTimes { get; init; }
+
+    public static Column OfTimes(string heading) => new(heading) { HasTimes = true };
+
     public static implicit operator Column(string heading) => new(heading);
 }

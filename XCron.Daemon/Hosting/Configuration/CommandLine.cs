@@ -25,6 +25,11 @@ internal sealed record CommandLine
 
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
+        if (arguments is ["help", "settings"])
+            return new CommandLine { Ask = CommandLineAsk.SettingsHelp };
+        if (arguments is ["help", RecoverAsk.Command])
+            return new CommandLine { Ask = CommandLineAsk.RecoverHelp };
+
         string? confPath = null;
         var settings = new List<Setting>();
         var errors = new List<string>();
@@ -116,6 +121,8 @@ internal enum CommandLineAsk
     Version = 2,
     DefaultFile = 3,
     HashKey = 4,
+    SettingsHelp = 5,
+    RecoverHelp = 6,
 }
 
 /// <summary>What "xcron_server recover" should do with a data directory.</summary>

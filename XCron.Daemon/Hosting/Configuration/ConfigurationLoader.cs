@@ -46,8 +46,10 @@ internal static class ConfigurationLoader
                 : new ConfigurationOutcome.Refused([$"--hash-key: needs {OpenSsl.Missing}."]);
         }
 
+        if (commandLine.Ask == CommandLineAsk.Help && recover is not null)
+            return new ConfigurationOutcome.Print(TextOf(CommandLineAsk.RecoverHelp, environment.ProgramName));
         if (commandLine.Ask != CommandLineAsk.Run)
-            return new ConfigurationOutcome.Print(TextOf(commandLine.Ask));
+            return new ConfigurationOutcome.Print(TextOf(commandLine.Ask, environment.ProgramName));
 
         var errors = new List<string>(commandLine.Errors);
         if (contradiction is not null)
@@ -97,9 +99,11 @@ internal static class ConfigurationLoader
             : new ConfigurationOutcome.Recover(options, recover);
     }
 
-    private static string TextOf(CommandLineAsk ask) => ask switch
+    private static string TextOf(CommandLineAsk ask, string program) => ask switch
     {
-        CommandLineAsk.Help => ConfigurationText.Help(),
+        CommandLineAsk.Help => ConfigurationText.Help(program),
+        CommandLineAsk.SettingsHelp => ConfigurationText.SettingsHelp(program),
+        CommandLineAsk.RecoverHelp => ConfigurationText.RecoverHelp(program),
         CommandLineAsk.DefaultFile => ConfigurationText.DefaultFile(),
         _ => $"xcron {DaemonVersion.Full}\n",
     };

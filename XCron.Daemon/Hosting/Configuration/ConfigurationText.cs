@@ -4,28 +4,27 @@ using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Hosting.Configuration;
 
-/// <summary>The settings as text for people: --help, and the configuration file with all defaults.</summary>
+/// <summary>The settings as text for people: the help, and the configuration file with all defaults.</summary>
 internal static class ConfigurationText
 {
     private const int Columns = 118;
     private const string Reloads = "A change in the file applies within 10 s without a restart";
 
-    public static string Help()
+    public static string Help(string program)
     {
         var commands = CommandTree.Root.Subcommands.Where(static command => !command.Hidden)
             .Select(static command => $"  {command.Name,-12} {command.Description}");
-        var text = new StringBuilder(
+        return
             $"""
              xcron {DaemonVersion.Number}: a distributed, durable task scheduler
 
-             xcron_server COMMAND ... controls a running cluster. "xcron_server help COMMAND" explains a command.
+             {program} COMMAND ... controls a running cluster. "{program} help COMMAND" explains a command.
 
              {string.Join('\n', commands)}
 
              Without a command, it starts a server:
 
-             xcron_server [--conf FILE] [--KEY VALUE | --KEY=VALUE]...
-             xcron_server recover [--show | --cut-damage | --force-new-cluster | --rejoin | --moved] [--yes] [OPTION]...
+             {program} [--conf FILE] [--KEY VALUE | --KEY=VALUE]...
 
                --conf FILE, -conf FILE  use this configuration file (default: XCRON_CONF, or ./xcron.toml if it exists)
                --check-conf             check the configuration and the files that it names, and start nothing
@@ -36,16 +35,36 @@ internal static class ConfigurationText
                --version                print the version
                --help, -h               print this help
 
-             recover works on the raft_dir of a node that is not running. Without --yes it only shows what it would do.
-             It never deletes files, but moves them to a folder in raft_dir.
+             {program} help settings   lists every KEY, such as --http_port 8000
+             {program} help recover    explains how to repair the data of a node that cannot start
 
-               recover --show               show what the data contains and what is damaged
-               recover --cut-damage         for a single node: continue with the data before the damage
-               recover --force-new-cluster  if a majority is lost for good: continue with only this node. Other nodes
-                                            can then join it. If this node's data is damaged, add --cut-damage
-               recover --rejoin             move this node's data away, so that it can join a cluster as a new node
-               recover --moved              if a move waits for a node that is lost: let this node count at once
-               recover --wait               do nothing until stopped, so that you can run recover in this container
+             """.ReplaceLineEndings("\n");
+    }
+
+    public static string RecoverHelp(string program) =>
+        $"""
+         {program} recover [--show | --cut-damage | --force-new-cluster | --rejoin | --moved] [--yes] [OPTION]...
+
+         recover works on the raft_dir of a node that is not running. Without --yes it only shows what it would do.
+         It never deletes files, but moves them to a folder in raft_dir.
+
+           recover --show               show what the data contains and what is damaged
+           recover --cut-damage         for a single node: continue with the data before the damage
+           recover --force-new-cluster  if a majority is lost for good: continue with only this node. Other nodes
+                                        can then join it. If this node's data is damaged, add --cut-damage
+           recover --rejoin             move this node's data away, so that it can join a cluster as a new node
+           recover --moved              if a move waits for a node that is lost: let this node count at once
+           recover --wait               do nothing until stopped, so that you can run recover in this container
+
+         Each OPTION is one of the server, such as --conf FILE.
+
+         """.ReplaceLineEndings("\n");
+
+    public static string SettingsHelp(string program)
+    {
+        var text = new StringBuilder(
+            $"""
+             {program} [--conf FILE] [--KEY VALUE | --KEY=VALUE]...
 
              These are all settings with their defaults. You can also put them into the configuration file (peer.self
              is the key self in the section [peer]) or into environment variables (XCRON_HTTP_PORT for http_port,
@@ -57,7 +76,7 @@ internal static class ConfigurationText
         foreach (var key in Settings.All)
         {
             text.Append("  ").Append(key.Option).Append(' ').Append(AsArgument(key.DefaultToml)).Append('\n');
-            AppendWrapped(text, "      ", DocOf(key));
+            AppendWrapped(text, "      ", ProgramName.PutInto(DocOf(key), program));
         }
 
         return text.ToString();

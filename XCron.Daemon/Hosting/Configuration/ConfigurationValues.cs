@@ -113,7 +113,7 @@ internal sealed class ConfigurationValues
             return $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]].";
         return NearMiss.Find(setting.Path) is { } near
             ? $"; did you mean {setting.Spell(near)}?"
-            : "; xcron_server --help lists them all.";
+            : "; xcron help settings lists them all.";
     }
 
     private bool IsDefault(ConfigurationKey key) => TextOf(key) == key.DefaultToml;

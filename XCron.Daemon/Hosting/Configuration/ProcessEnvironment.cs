@@ -11,6 +11,9 @@ internal sealed record ProcessEnvironment
 {
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
+    /// <summary>The name by which the program was started, for its help.</summary>
+    public string ProgramName { get; init; } = "xcron";
+
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
     /// <summary>An absolute path. Relative paths of xcron.toml and raft_dir start here.</summary>

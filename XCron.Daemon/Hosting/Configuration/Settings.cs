@@ -11,7 +11,7 @@ namespace XCron.Daemon.Hosting.Configuration;
 
 /// <summary>
 /// All settings, in the order of the file. A setting is declared only here: this table is the source for reading and
-/// checking it, for --help, and for xcron.toml. Code gets its value from <see cref="XCronOptions.Get"/>.
+/// checking it, for its help, and for xcron.toml. Code gets its value from <see cref="XCronOptions.Get"/>.
 /// </summary>
 internal static class Settings
 {

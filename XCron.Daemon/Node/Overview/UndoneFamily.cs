@@ -98,6 +98,9 @@ internal sealed class UndoneFamily(bool isProblem)
     /// <summary>Whether an action in bulk with this name changes some of these tasks, and no other tasks.</summary>
     public bool HasExactFilter { get; set; }
 
+    /// <summary>Whether the name selects the same tasks for that action as a pattern and as a family.</summary>
+    public bool MatchSelectsSame { get; set; }
+
     /// <summary>How many of these tasks an action in bulk could change.</summary>
     public long Selected { get; private set; }
 

@@ -34,13 +34,17 @@ internal static class UndoneFilters
         _ => false,
     };
 
-    /// <summary>Sets <see cref="UndoneFamily.HasExactFilter"/>.</summary>
+    /// <summary>
+    /// Sets <see cref="UndoneFamily.HasExactFilter"/> and <see cref="UndoneFamily.MatchSelectsSame"/>.
+    /// </summary>
     /// <param name="families">Families of one-time tasks. Each must have a name.</param>
     /// <param name="scan">The failed tasks for <see cref="Undone.Failed"/>, and otherwise all.</param>
     public static void Check(UndoneFamily[] families, UndoneQuery query, TaskScan scan)
     {
         var names = Array.ConvertAll(families, static family => Encoding.UTF8.GetBytes(family.Name!));
         var reached = new long[families.Length];
+        foreach (var family in families)
+            family.MatchSelectsSame = true;
         Span<byte> buffer = stackalloc byte[Family.MaxBytes];
         while (scan.MoveNext())
         {
@@ -54,8 +58,12 @@ internal static class UndoneFilters
             for (var index = 0; index < names.Length; index++)
             {
                 var name = names[index];
-                if (families[index].IsPattern ? task.Definition.HasPattern(name) : taskFamily.SequenceEqual(name))
+                var matches = task.Definition.HasPattern(name);
+                var isReached = families[index].IsPattern ? matches : taskFamily.SequenceEqual(name);
+                if (isReached)
                     reached[index]++;
+                if (matches != isReached)
+                    families[index].MatchSelectsSame = false;
             }
         }
 

@@ -89,6 +89,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         {
             Detail = isByRestore ? TaskWords.PausedByRestore : null,
             Until = Moment.OrNull(pauses.UntilMs),
+            MatchSelectsSame = family.MatchSelectsSame,
             PausedWithOthers = pauses.HoldFurtherTasks,
             PauseTime = Moment.OrNull(pauses.OnlyPauseMs),
             Actions = resume is null ? null : [resume],
@@ -111,7 +112,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found;
 
         var task = state.Tasks.Find(family.Example.Task);
-        found = found with { Queue = task?.Queue?.Name };
+        found = found with { Queue = task?.Queue?.Name, MatchSelectsSame = family.MatchSelectsSame };
         if (family.Tasks.Count == 1 && task is not null)
             return AsTask(found, ExampleRunOf(task, family));
 
@@ -186,7 +187,8 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         UndoneFilters.Of(what, family) is not { } filter ? null : new()
         {
             Action = action,
-            Command = CommandLines.ForFamily(verb, filter, state.Guard?.Prefix.Text),
+            Command = CommandLines.ForFamily(
+                verb, family.MatchSelectsSame ? filter with { Match = family.Name } : filter, state.Guard?.Prefix.Text),
             Filter = filter,
         };
 }
