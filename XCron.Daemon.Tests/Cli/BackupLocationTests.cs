@@ -55,7 +55,7 @@ internal sealed class BackupLocationTests : CommandFixture
             Is.EqualTo([Others[1], Newest, Others[2], Others[0]]));
         Assert.That(
             (await _shell.RunAsync("backups", LocationOf(isBucket), "--cluster", "0000BEEF")).Lines,
-            Has.Length.EqualTo(2).And.Contain($"0000beef  2026-01-02 08:00:00  7      {Others[1]}"));
+            Has.Length.EqualTo(2).And.Contain($"0000beef  2026-01-02 08:00:00 +08:00  7      {Others[1]}"));
     }
 
     [Test]

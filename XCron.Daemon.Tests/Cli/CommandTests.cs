@@ -23,8 +23,8 @@ internal sealed class CommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(narrow.Lines.Select(Cells.Count), Has.All.LessThanOrEqualTo(80));
-        Assert.That(narrow.Lines[2], Does.Contain("每日结算").And.EndWith("…"));
-        Assert.That(piped.Lines[1], Does.Match("^list/a +paused +- +- +0 1 29 2 \\*$"));
+        Assert.That(narrow.Lines[3], Does.Contain("每日结算").And.EndWith("…"));
+        Assert.That(piped.Lines[1], Does.Match("^list/a +paused +- +- +0 1 29 2 \\* +UTC$"));
         Assert.That(piped.Lines[2], Does.Contain("-02-29 09:00:00").And.EndWith(Title));
         Assert.That(limited.Json.GetProperty("tasks").GetArrayLength(), Is.EqualTo(1));
         Assert.That(limited.Json.GetProperty("complete").GetBoolean(), Is.False);
@@ -46,7 +46,7 @@ internal sealed class CommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(NamesOf(json), Has.Length.EqualTo(Count).And.Unique);
-        Assert.That(screen.Lines, Has.Length.EqualTo(101));
+        Assert.That(screen.Lines, Has.Length.EqualTo(102));
         Assert.That(screen.Errors, Does.Contain("the first 100"));
     }
 

@@ -27,7 +27,7 @@ internal sealed class FamilyCommandTests : CommandFixture
         using var _ = Assert.EnterMultipleScope();
         Assert.That(
             status.Output,
-            Does.Match(@"(?s)^2 problems.*pay/settle.*xcron retry \d.*120 tasks of order/\*/cancel.*retry --family"));
+            Does.Match(@"(?s)^2 problems.*pay/settle.*xcron retry \d.*120 tasks of order/\*/cancel.*retry --match"));
         Assert.That(
             list.Output,
             Does.Match(@"(?s)pay/settle.*order/\*/cancel +120 +120 .*HTTP 500").And.Not.Match(@"order/\d"));

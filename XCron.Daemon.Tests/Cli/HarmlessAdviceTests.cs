@@ -59,7 +59,7 @@ internal sealed class HarmlessAdviceTests : IAsyncDisposable
 
         Assert.That(
             $"{(await FirstAsync())["next"]!["command"]}",
-            Is.EqualTo(due == 1 ? "xcron resume price/1" : "xcron list --family 'price/*' --state paused"));
+            Is.EqualTo(due == 1 ? "xcron resume price/1" : "xcron list --match 'price/*' --state paused"));
         await _world.PassHoursAsync(10);
         Assert.That(await AdviceAsync(), Is.EqualTo("inspect : resume_all"));
         Assert.That($"{(await FirstAsync())["message"]}", Does.Contain("price/0 (wrong price)"));

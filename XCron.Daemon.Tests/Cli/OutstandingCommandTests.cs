@@ -59,7 +59,8 @@ internal sealed class OutstandingCommandTests : CommandFixture
         Assert.That(status.Output, Does.Match(@"are paused\s+Affected task: shop/leap"));
         Assert.That(
             (string[])[named.Output, filtered.Output, done.Output],
-            Has.All.Match(@"The run for 20\d\d-02-29 09:00:00 starts at once. Skipped: \d+ run"));
+            Has.All.Match(
+                @"The run for 20\d\d-02-29 (01:00:00 \+00|09:00:00 \+08):00 starts at once. Skipped: \d+ run"));
     }
 
     [Test]

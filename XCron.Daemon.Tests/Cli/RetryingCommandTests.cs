@@ -45,7 +45,7 @@ internal sealed class RetryingCommandTests : CommandFixture
         await DoAsync("create", "order/2", "+1h", $"{Receiver.Url}/ok", "--attempts", "3");
 
         await DoAsync("update", "order/2", "--retry-for", "1h", "--yes");
-        await ShowsAsync("for 3600", "get", "order/2");
+        await ShowsAsync("for 1h", "get", "order/2");
         await DoAsync("update", "order/2", "--unset", "retry-for", "--yes");
         await ShowsAsync("max_attempts 5", "get", "order/2");
 

@@ -32,7 +32,7 @@ internal sealed class OneListTests
         Assert.That(CommandsOf(problems[0])[0], Is.EqualTo($"xcron retry {_world.Calls[^1].RunId}"));
         Assert.That(
             CommandsOf(problems[1]),
-            Is.EqualTo(["xcron retry --family 'order/*' --failing", "xcron dismiss --family 'order/*' --failing"]));
+            Is.EqualTo(["xcron retry --match 'order/*' --failing", "xcron dismiss --match 'order/*' --failing"]));
     }
 
     [Test]
@@ -66,7 +66,7 @@ internal sealed class OneListTests
         await SkipAsync(minutes: 2);
 
         Assert.That((early, await ListAsync()), Is.EqualTo(("- runs_paused order/* 3", "! runs_paused order/* 3")));
-        Assert.That(CommandsOf((await _world.FindingsAsync())[0]), Is.EqualTo(["xcron resume --family 'order/*'"]));
+        Assert.That(CommandsOf((await _world.FindingsAsync())[0]), Is.EqualTo(["xcron resume --match 'order/*'"]));
     }
 
     [TestCase($""" {Once}, "deadline": "1h" """, "! runs_paused order/* 2")]

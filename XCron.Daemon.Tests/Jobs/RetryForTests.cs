@@ -414,7 +414,7 @@ internal sealed class RetryForTests : IDisposable
         await _world.PassAsync(30);
 
         Assert.That(Text((await _world.FindingsAsync()).Single().GetProperty("next"), "command"),
-            Is.EqualTo("xcron retry --family 'order/*/cancel' --failing"));
+            Is.EqualTo("xcron retry --match 'order/*/cancel' --failing"));
     }
 
     [Test]

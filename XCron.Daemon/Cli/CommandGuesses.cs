@@ -76,7 +76,7 @@ internal static partial class CommandGuesses
         if (Resolve(root, first, rest) is not var (command, arguments))
             return null;
         var path = HelpText.PathOf(command).Split(' ')[1..];
-        if (typed[start..].SequenceEqual([.. path, .. arguments]))
+        if (typed.AsSpan(start).SequenceEqual([.. path, .. arguments]))
             return null;
 
         string[] line = [.. path, .. arguments, .. typed[..start]];

@@ -30,7 +30,7 @@ internal static class CautionMessages
             WorkOf(run),
             RunMessages.CautionOf(run),
             run.PauseNote is null ? null : RunMessages.PauseOf(run),
-            run.SharedPauseTime is null ? null : new("The same pause holds other tasks.", "同一次暂停还包括其他任务。"));
+            run.SharedPauseTime is null ? null : new("The same pause covers other tasks.", "同一次暂停还包括其他任务。"));
         return ResponseValue.OrNull(text.English);
     }
 

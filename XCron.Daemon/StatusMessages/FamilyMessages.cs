@@ -205,7 +205,7 @@ internal static class FamilyMessages
         if (found.PausedWithOthers)
         {
             Wording together = new(
-                "The same pause holds other tasks, such as those that are not due yet. Resume them together, when "
+                "The same pause covers other tasks, such as those that are not due yet. Resume them together, when "
                     + "their service is ready.",
                 "同一次暂停还包括其他任务，例如尚未到期的任务。服务就绪后请一起恢复。");
             if (found.PauseTime is not { } pause)

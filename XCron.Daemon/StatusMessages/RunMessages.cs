@@ -212,7 +212,7 @@ internal static class RunMessages
         return run.Next?.Action switch
         {
             NextActions.Resume when run.SharedPauseTime is not null => new(
-                "The same pause holds other tasks, so resume them together. If the work was done by hand, dismiss the "
+                "The same pause covers other tasks, so resume them together. If the work was done by hand, dismiss the "
                     + "run first.",
                 "同一次暂停还包括其他任务，请一起恢复。如果已经手工完成，请先忽略这次执行。"),
             NextActions.Resume => new(

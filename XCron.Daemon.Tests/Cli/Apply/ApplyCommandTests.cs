@@ -63,7 +63,7 @@ internal sealed class ApplyCommandTests : SharedNode
                 "    + callback.body.sum = 10.50",
                 "    ~ callback.headers.Key = (another hidden value)",
                 "    + title = \"结算✅🧾\\u202E\"",
-                "    - jitter = 5",
+                "    - jitter = 5s",
                 "- delete task plan/gone",
                 "+ create task plan/new",
                 "Plan: 1 to create, 1 to update, 1 to delete, 1 unchanged.",

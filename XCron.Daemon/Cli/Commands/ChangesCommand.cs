@@ -65,7 +65,7 @@ internal static class ChangesCommand
             var zone = lacksZone ? await zones.FindAsync("task_id", change.TaskId) : null;
             table.Add(
                 cli.Cell(change.Time), change.Action, SubjectOf(change), Words.Who(change.By, change.User),
-                Words.Join("; ", DetailOf(cli, change), zone is null ? null : $"its zone is now {zone}"));
+                Words.Join("; ", DetailOf(cli, change), zone is null ? null : $"current zone: {zone}"));
         }
 
         table.WriteTo(cli.Terminal);

@@ -38,7 +38,11 @@ internal static class FamilyTable
 
         table.WriteTo(cli.Terminal);
         var rest = list.OtherTasks + list.Families.Skip(rows).Sum(static family => family.Tasks);
-        var option = list.Families.Any(static family => family.Match is not null) ? "--match" : "--family";
+
+        // The family of a task without a name is its URL, which may be cut, and then is no pattern for that URL.
+        var hasUrl = list.Families.Any(static family => family.Family?.Contains("://") == true);
+        var hasPattern = list.Families.Any(static family => family.Match is not null);
+        var option = hasUrl && !hasPattern ? "--family" : "--match";
         cli.Terminal.Line(Styled.Dim(Words.Join(
             " ",
             rest == 0 ? null : $"Other families have {Words.Count(rest, "task")}.",

@@ -73,6 +73,10 @@ internal static class GetCommand
         // A follower has the zone of its chain.
         var zone = task.Predecessor is not null && cli.Times.IsOfTask ? cli.Times.ZoneName : task.Text("timezone");
 
+        // The node's message about a run has its cautions.
+        var isExplained = task.NextRepair is { Message: not null } repair && repair.TaskId == task.TaskId
+            && repair.ScheduledTime == failed?.ScheduledTime;
+
         // The answer, the worker and the log are those of this run.
         var detailedRun = failed ?? task.CurrentRun ?? task.LastRun;
         var runs = await RunsCommand.TableOfAsync(
@@ -102,7 +106,7 @@ internal static class GetCommand
                 ("backfill", BackfillOf(cli, task)),
                 ("blocked", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
                 ("next repair", NextRepairOf(cli, task)),
-                ("caution", Styled.Yellow(failed is null ? null : CautionMessages.Of(failed))),
+                ("caution", Styled.Yellow(failed is null || isExplained ? null : CautionMessages.Of(failed))),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
                 ("last answer", detailedRun?.Answer),
@@ -133,6 +137,11 @@ internal static class GetCommand
     private static string? NextRepairOf(Invocation cli, TaskResponse task) => task.NextRepair switch
     {
         null or { Cause: not null } => null,
+
+        // The person is already looking at this task.
+        { Message: { } message, Next.Command: { } command }
+            when command == $"xcron get {CommandLines.TargetOf(task.Text("name"), task.TaskId)}" =>
+            Words.OnOneLine(message, command: null),
         { Message: { } message } next => Words.OnOneLine(message, next.Next?.Command),
         { Repair: RepairWords.Wait } next => $"{Full(cli, next.ScheduledTime)}; in progress",
         var next => $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}",

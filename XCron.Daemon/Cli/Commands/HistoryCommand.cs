@@ -86,11 +86,11 @@ internal static class HistoryCommand
         row.RunId is null ? Words.Nothing : Styled.Dim(row.RunId),
         Words.Join(
             "; ",
+            row.Error,
             (row.By ?? row.User) is null ? null : $"by {Words.Who(row.By, row.User)}",
             row.Note,
             row.Missed > 1 ? $"{Words.Count(row.Missed, "run")} until {cli.Cell(row.MissedUntil).Text}" : null,
             row.DismissedUntil is null ? null : "and all earlier times",
-            row.Error,
             row.Message is { } said && row.Error?.Contains(said, StringComparison.Ordinal) != true ? said : null,
             row.Attempt > 1 ? $"attempt {row.Attempt}" : null),
     ];

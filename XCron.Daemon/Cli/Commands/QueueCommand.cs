@@ -27,6 +27,10 @@ internal static class QueueCommand
         var table = new Table(
             new("NAME", MinCells: 12), "STATE", "TASKS", "WAITING", "RUNNING", "RETRYING", "FAILING", "AT ONCE",
             "PER SECOND", "BACKLOG ENDS");
+
+        // Without the last column, the table fits 80 cells. A pipe always gets it.
+        var showsEnd = cli.Terminal.Width is null || reply.Data.Queues.Any(static one => one.ExpectedEnd is not null);
+        var noEnd = showsEnd ? Words.Nothing : default;
         foreach (var queue in reply.Data.Queues)
         {
             table.Add(
@@ -39,7 +43,7 @@ internal static class QueueCommand
                 Words.Number(queue.Failed),
                 queue.MaxConcurrent?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing,
                 queue.MaxPerSecond?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing,
-                queue.ExpectedEnd is { } end ? cli.Times.Relative(end) : Words.Nothing);
+                queue.ExpectedEnd is { } end ? cli.Times.Relative(end) : noEnd);
         }
 
         if (cli.IsJson)

@@ -52,12 +52,13 @@ internal static class StatusCommand
         terminal.Line(problems.Count == 0
             ? Styled.Green("Everything is all right.")
             : Styled.Red($"{Words.Count(causes.Length, "problem")}:"));
-        var isCut = terminal.Width is not null && causes.Length > MaxShownProblems;
-        var shown = problems.Take(isCut ? causes[MaxShownProblems] : problems.Count);
+        var shownCauses = CountShown([.. causes.Select(index => problems[index])]);
+        var isCut = terminal.Width is not null && causes.Length > shownCauses;
+        var shown = problems.Take(isCut ? causes[shownCauses] : problems.Count);
         var isBrief = terminal.Width is not null && causes.Length > MaxShownInFull;
         terminal.Pairs([.. shown.SelectMany(problem => LinesOf(cli, problem, Styled.Red("!"), isBrief))]);
         if (isCut)
-            terminal.Line(RestOf([.. causes[MaxShownProblems..].Select(index => problems[index])]));
+            terminal.Line(RestOf([.. causes[shownCauses..].Select(index => problems[index])]));
         else if (isBrief)
             terminal.Line(Styled.Dim("   A pipe or --json shows the details."));
 
@@ -85,7 +86,7 @@ internal static class StatusCommand
 
         // Below the first line come the explanation, the next command, and the other commands. Null is no line.
         // The brief form has only the caution and the next command, or the explanation if there is no such command.
-        string?[] rest = isBrief && next is not null ? BriefOf(cli, CautionMessages.Of(found), next) :
+        string?[] rest = isBrief && next is not null ? [CautionMessages.Of(found), next] :
         [
             ResponseValue.OrNull(string.Join(' ', lines[1..])),
             next,
@@ -98,11 +99,20 @@ internal static class StatusCommand
         return [(mark, lines[0] + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
     }
 
-    /// <summary>A caution shares the line of its command if both fit, so that the screen holds more problems.</summary>
-    private static string?[] BriefOf(Invocation cli, string? caution, string next)
+    /// <summary>
+    /// How many causes a terminal shows. A caution needs a line of its own, so a list that must be cut anyway ends
+    /// where the screen is full.
+    /// </summary>
+    private static int CountShown(Finding[] causes)
     {
-        var both = Words.Join(" ", caution, next);
-        return Cells.Count($"!  {both}") <= cli.Terminal.Width ? [both] : [caution, next];
+        if (causes.Length <= MaxShownProblems)
+            return causes.Length;
+        var count = 0;
+        for (var lines = 0; lines + LinesFor(causes[count]) <= 2 * MaxShownProblems; count++)
+            lines += LinesFor(causes[count]);
+        return count;
+
+        static int LinesFor(Finding found) => CautionMessages.Of(found) is null ? 2 : 3;
     }
 
     private static string RestOf(Finding[] hidden)
