@@ -14,7 +14,7 @@ internal sealed class CautionTests : CommandFixture
         }
 
         var status = await Terminal.RunAsync("status");
-        var task = await Terminal.RunAsync("get", "pay/0");
+        var task = await Pipe.RunAsync("get", "pay/0");
         var retry = await Terminal.RunAsync("retry", "pay/0");
 
         using var _ = Assert.EnterMultipleScope();
