@@ -2,12 +2,13 @@
 
 import { key, may, NodeGone, person, signIn } from './core/api.js';
 import { h } from './core/elements.js';
-import { language, otherLanguage, switchLanguage, text, time, zone } from './core/language.js';
+import { language, otherLanguage, switchLanguage, text, time } from './core/language.js';
 import { connection, follow, pause } from './core/live.js';
 import { drawMenu } from './core/menu.js';
 import { drawNotices } from './core/notices.js';
 import { ownPath, prefix } from './core/paths.js';
 import { navigate, start } from './core/router.js';
+import { showInZone, zone } from './core/zones.js';
 
 const Routes = [
   { path: /^\/tasks$/, load: () => import('./pages/tasks.js') },
@@ -61,6 +62,7 @@ function drawLink(name) {
 
 /** @param {import('./core/router.js').Page} page */
 function drawFrame(page) {
+  showInZone(page.zone?.());
   const inMenu = Others.find(name => name === currentLink());
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),

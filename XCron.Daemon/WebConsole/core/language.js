@@ -1,6 +1,7 @@
 // Words, numbers and times in English or Chinese: by the browser's language, until the reader chooses.
 
 import { h } from './elements.js';
+import { startOfDay, zone } from './zones.js';
 import { chinese } from '../texts/chinese.js';
 import { english } from '../texts/english.js';
 
@@ -24,7 +25,7 @@ export function switchLanguage() {
   location.reload();
 }
 
-// Times are short in the text, and exact with their zone on hover.
+// Times are short in the text, and exact with their zone on hover. Without a zone, they are in that of the page.
 
 let offset = 0;
 
@@ -41,8 +42,9 @@ const formatters = new Map();
 
 /** @param {Intl.DateTimeFormatOptions} options */
 function formatter(options) {
-  const name = JSON.stringify(options);
-  const made = formatters.get(name) ?? new Intl.DateTimeFormat(locale, { hourCycle: 'h23', ...options });
+  const inZone = { ...options, timeZone: options.timeZone ?? zone() };
+  const name = JSON.stringify(inZone);
+  const made = formatters.get(name) ?? new Intl.DateTimeFormat(locale, { hourCycle: 'h23', ...inZone });
   formatters.set(name, made);
   return made;
 }
@@ -51,9 +53,6 @@ function formatter(options) {
 const Clock = { hour: '2-digit', minute: '2-digit' };
 /** @type {Intl.DateTimeFormatOptions} */
 const Day = { day: 'numeric', month: 'short' };
-
-let ownZone = '';
-export const zone = () => ownZone ||= formatter(Clock).resolvedOptions().timeZone;
 
 /** @param {number} count */
 export const number = count => count.toLocaleString(locale);
@@ -93,7 +92,7 @@ export const inZone = (timeZone, format = short) => (/** @type {number} */ unix)
 
 /** @param {number} unix Names the day unless it is today. A weekday alone is always a coming one. */
 function short(unix) {
-  const startOfToday = new Date(now() * 1000).setHours(0, 0, 0, 0) / 1000;
+  const startOfToday = startOfDay(now());
   const days = (unix - startOfToday) / 86400;
   if (days >= 0 && days < 1) return (Math.abs(unix - now()) < 3600 ? clockWithSeconds : clock)(unix);
   return formatter(days > 0 && days < 7 ? { weekday: 'short', ...Clock }

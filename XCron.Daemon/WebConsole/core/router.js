@@ -8,6 +8,7 @@ import { ownPath, prefix } from './paths.js';
  * @property {() => string} title
  * @property {() => import('./elements.js').Content} draw Called after every change, and each second.
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
+ * @property {() => string | undefined} [zone] The zone of its times, if it is about one periodic task.
  * @property {boolean} [isPolled] It shows things that change without an event.
  * @property {boolean} [isLoaded] Set after its first refresh.
  */

@@ -2,8 +2,9 @@
 
 import { Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
-import { clock, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
+import { clock, date, dateAndClock, now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
+import { zone } from '../core/zones.js';
 import { tasksOf } from '../parts/families.js';
 import { linkTo } from '../parts/runs.js';
 import { words } from '../texts/upcoming.js';

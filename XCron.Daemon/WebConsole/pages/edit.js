@@ -2,9 +2,10 @@
 
 import { get, may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { duration, now, text, zone } from '../core/language.js';
+import { duration, now, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { navigate, redraw } from '../core/router.js';
+import { zone } from '../core/zones.js';
 import { drawCurl } from '../parts/curl.js';
 import { checkControls, choice, errorOf, input, reveal, select, textArea } from '../parts/form.js';
 import { Explained, partsOf, ScheduleForm, withFormat } from '../parts/schedule-form.js';

@@ -2,9 +2,10 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, dateAndClock, duration, inZone, now, number, text, time, zone } from '../core/language.js';
+import { ahead, dateAndClock, duration, inZone, now, number, text, time } from '../core/language.js';
 import { drawMenu } from '../core/menu.js';
 import { navigate, redraw, release } from '../core/router.js';
+import { zone } from '../core/zones.js';
 import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
 import { drawRetryAll, openAttention } from '../parts/attention.js';
 import { backfill, openHistory, pauseWithNote, retry, runAgain, runNow } from '../parts/on-demand.js';

@@ -2,8 +2,9 @@
 
 import { ApiError, get, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
-import { clock, clockWithSeconds, dateAndClock, day, now, text, zone } from '../core/language.js';
+import { clock, clockWithSeconds, dateAndClock, day, now, text } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
+import { zone } from '../core/zones.js';
 import { words as ofChain } from '../texts/chain.js';
 import { words } from '../texts/grid.js';
 import { covers } from './run-list.js';

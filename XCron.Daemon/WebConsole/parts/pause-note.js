@@ -1,8 +1,9 @@
 // Asks why tasks are paused, and until when. The plain Pause does not ask.
 
 import { h } from '../core/elements.js';
-import { now, text, zone } from '../core/language.js';
+import { now, text } from '../core/language.js';
 import { askFirst } from '../core/notices.js';
+import { zone } from '../core/zones.js';
 import { words } from '../texts/changes.js';
 import { isPausedByRestore, named, pause } from './actions.js';
 import { moment } from './task-request.js';

@@ -2,8 +2,9 @@
 
 import { ApiError, get, may, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text, textOf, zone } from '../core/language.js';
+import { dateAndClock, number, text, textOf } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
+import { zone } from '../core/zones.js';
 import { words } from '../texts/repairs.js';
 import { attempt, chunks, firstOf, startsFollowers, timeOf, unedited, workOf, zoneOf } from './actions.js';
 import { runAt } from './run-list.js';

@@ -1,7 +1,8 @@
 // How tasks and runs are shown on every page.
 
 import { h } from '../core/elements.js';
-import { duration, now, number, text, textOf, time, zone } from '../core/language.js';
+import { duration, now, number, text, textOf, time } from '../core/language.js';
+import { zone } from '../core/zones.js';
 
 const Repeating = 1;
 const MostSquares = 20;

@@ -2,7 +2,8 @@
 
 import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, dateAndClock, day, duration, now, number, text, time, zone } from '../core/language.js';
+import { ahead, dateAndClock, day, duration, now, number, text, time } from '../core/language.js';
+import { zone } from '../core/zones.js';
 import { words } from '../texts/edit.js';
 import { choice, errorOf, input, select } from './form.js';
 import { isManual } from './runs.js';
