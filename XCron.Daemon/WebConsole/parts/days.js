@@ -3,9 +3,10 @@
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import {
-  clock, clockWithSeconds, date, dateAndClock, now, number, text, textOf, time, zone,
+  clock, clockWithSeconds, date, dateAndClock, now, number, text, textOf, time,
 } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
+import { zone } from '../core/zones.js';
 import { words } from '../texts/outstanding.js';
 import { workOf } from './actions.js';
 import { dismiss, retry, runAgain } from './on-demand.js';
