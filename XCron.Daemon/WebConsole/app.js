@@ -7,8 +7,12 @@ import { connection, follow, pause } from './core/live.js';
 import { drawMenu } from './core/menu.js';
 import { drawNotices } from './core/notices.js';
 import { ownPath, prefix } from './core/paths.js';
-import { navigate, start } from './core/router.js';
+import { start } from './core/router.js';
 import { showInZone, zone } from './core/zones.js';
+import { followKey, SearchKey } from './parts/keys.js';
+import { openSearch } from './parts/search.js';
+import { drawZone } from './parts/zone-choice.js';
+import { words } from './texts/frame.js';
 
 const Routes = [
   { path: /^\/tasks$/, load: () => import('./pages/tasks.js') },
@@ -32,6 +36,9 @@ const Routes = [
 
 const Front = /** @type {const} */ (['now', 'tasks', 'runs', 'calendar']);
 const Others = /** @type {const} */ (['services', 'changes', 'queues', 'calendars', 'alerts', 'cluster', 'manual']);
+const Searched = /** @type {const} */ ([...Front, 'failures', ...Others]);
+
+/** @typedef {typeof Searched[number]} PageName */
 
 /** @param {string} path */
 const routeOf = path => Routes.find(route => route.path.test(path));
@@ -54,57 +61,63 @@ function currentLink() {
   return first === 'failures' ? 'runs' : first;
 }
 
-/** @param {typeof Front[number] | typeof Others[number]} name */
-function drawLink(name) {
-  const href = name === 'now' ? '/' : `/${name}`;
-  return mayOpen(href) && h('a', { href, 'aria-current': name === currentLink() && 'page' }, text[name].title);
+/** @param {PageName} name */
+const pathOf = name => name === 'now' ? '/' : `/${name}`;
+
+/** @param {PageName} name */
+const drawLink = name => mayOpen(pathOf(name)) &&
+  h('a', { href: pathOf(name), 'aria-current': name === currentLink() && 'page' }, text[name].title);
+
+function search() {
+  const pages = Searched.map(name => ({ href: pathOf(name), title: text[name].title }));
+  if (may.write) pages.push({ href: '/new', title: text.action.create });
+  openSearch(pages.filter(page => mayOpen(page.href)));
+}
+
+const drawSearch = () => h('button', { class: 'find', onclick: search, 'aria-keyshortcuts': 'Control+K Meta+K' },
+  words.search, h('kbd', { class: 'wide-only', 'aria-hidden': 'true' }, SearchKey));
+
+function drawNavigation() {
+  const inMenu = Others.find(name => name === currentLink());
+  const showsTimes = isSignedIn && currentLink() !== 'manual';
+  return h('nav', { 'aria-label': text.pages },
+    h('a', { class: 'brand', href: '/' }, Mark, 'xcron'),
+    h('div', { class: 'links' },
+      Front.map(drawLink), drawMenu(inMenu ? text[inMenu].title : text.menu, Others.map(drawLink), Boolean(inMenu))),
+    h('span', { class: 'end' },
+      isSignedIn && drawSearch(),
+      may.names && h('code', { class: 'quiet', title: text.limited(may.names) }, `${may.names}…`),
+      h('button', { class: 'plain', lang: otherLanguage, onclick: switchLanguage }, text.otherLanguage),
+      person.name && h('span', { class: 'quiet wide-only' }, person.name),
+      key.get() && h('button', { class: 'plain', onclick: signOut }, text.signOut),
+      may.write && h('a', {
+        class: 'button primary', href: '/new', title: 'n', 'aria-keyshortcuts': 'n',
+      }, text.action.create)),
+    showsTimes && drawZone());
 }
 
 /** @param {import('./core/router.js').Page} page */
 function drawFrame(page) {
   showInZone(page.zone?.());
-  const inMenu = Others.find(name => name === currentLink());
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
-    h('nav', { 'aria-label': text.pages },
-      h('a', { class: 'brand', href: '/' }, Mark, 'xcron'),
-      h('div', { class: 'links' },
-        Front.map(drawLink), drawMenu(inMenu ? text[inMenu].title : text.menu, Others.map(drawLink), Boolean(inMenu))),
-      h('span', { class: 'end' },
-        may.names && h('code', { class: 'quiet', title: text.limited(may.names) }, `${may.names}…`),
-        h('button', { class: 'plain', lang: otherLanguage, onclick: switchLanguage }, text.otherLanguage),
-        person.name && h('span', { class: 'quiet wide-only' }, person.name),
-        key.get() && h('button', { class: 'plain', onclick: signOut }, text.signOut),
-        may.write && h('a', {
-          class: 'button primary', href: '/new', title: 'n', 'aria-keyshortcuts': 'n',
-        }, text.action.create))),
+    drawNavigation(),
     h('main', { id: 'main', tabindex: -1, class: connection.isGone && 'old' }, page.draw()),
     !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
     drawNotices(connection.isGone && [text.gone, time(connection.heard)]),
   ];
 }
 
-/** @param {KeyboardEvent} event `/` searches, `n` makes a new task. */
-async function followKey(event) {
-  const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
-  if (isTyping || event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog')) return;
-  const searchPath = ownPath() === '/runs' ? '/runs' : '/tasks';
-  const path = event.key === '/' ? searchPath : event.key === 'n' && may.write && '/new';
-  if (!path) return;
-  event.preventDefault();
-  if (ownPath() !== path) await navigate(path);
-  document.getElementById('search')?.focus();
-}
-
 /** Whether the API lets this reader in. It is asked again until it answers. @returns {Promise<boolean>} */
 const isAdmitted = () => signIn().then(() => true, failure => failure instanceof NodeGone && pause().then(isAdmitted));
 
 document.documentElement.lang = language;
-addEventListener('keydown', followKey);
 person.renew = () => import('./parts/sign-in.js').then(part => part.renew());
 if (/[?&]state=xcron/.test(location.search)) await (await import('./parts/sign-in.js')).finish();
 routeOf(ownPath())?.load(); // while the key is checked
-if (await isAdmitted()) {
+const isSignedIn = await isAdmitted();
+if (isSignedIn) {
+  addEventListener('keydown', event => followKey(event, search));
   if (!mayOpen(ownPath())) history.replaceState(null, '', `${prefix}/`);
   await start(Routes, drawFrame);
   zone(); // loads Intl while the requests are in progress

@@ -20,6 +20,8 @@ export const readerZone = () => ofReader ??= knownZone(localStorage.getItem(Choi
 /** The zone of every time on the open page. */
 export const zone = () => ofPage ?? readerZone();
 
+export const isZoneOfTask = () => ofPage !== undefined;
+
 /** @param {string} name */
 export function chooseZone(name) {
   if (name === browserZone()) localStorage.removeItem(Choice);
