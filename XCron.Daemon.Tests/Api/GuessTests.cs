@@ -216,6 +216,8 @@ internal sealed partial class GuessTests
     [TestCase("GET /xcron/getRun", "GET /xcron/listRuns")]
     [TestCase("POST /xcron/stopRun", "POST /xcron/cancelRun")]
     [TestCase("POST /xcron/createQueue", "POST /xcron/setQueue")]
+    [TestCase("POST /xcron/cancelTask", "POST /xcron/deleteTask with the JSON fields task_id, name")]
+    [TestCase("GET /xcron/dlq", "GET /xcron/listRuns?status=failed")]
     [TestCase("GET /zzz", "paths under /xcron/ are createTask, ")]
     public async Task An_unknown_path_names_the_right_one(string request, string advice)
     {
@@ -223,6 +225,24 @@ internal sealed partial class GuessTests
 
         Assert.That((answer.Status, answer.Code), Is.EqualTo((404, 1031)));
         Assert.That(answer.Message, Does.Contain(advice));
+    }
+
+    [Test]
+    public async Task A_wrong_method_names_the_parameters_of_the_right_one()
+    {
+        var answer = await _host.PostAsync("/xcron/listTasks", """{"pageSize": 2}""");
+
+        Assert.That(answer.Message, Does.Contain("must be GET with the query parameters").And.Contain("limit"));
+    }
+
+    [TestCase($$""" "cron": "@daily", "tags": ["a"], {{Callback}} """)]
+    [TestCase($$""" "tags": ["a"], "cron": "@daily", {{Callback}} """)]
+    public async Task A_list_in_place_of_a_map_is_named_once_beside_an_unknown_field(string fields)
+    {
+        var message = (await _host.PostAsync(Create, $"{{{fields}}}")).Message;
+
+        Assert.That(message, Does.Contain("unknown field \"cron\""));
+        Assert.That(message.Split("tags is an array"), Has.Length.EqualTo(2), message);
     }
 
     /// <summary>Does what the message says: removes each unknown field, and writes each advised one.</summary>

@@ -23,7 +23,7 @@ internal sealed class GuessTests
     [TestCase("rm pay/a --dry-run", "use: xcron delete pay/a --dry-run\n")]
     [TestCase("--dry-run rm pay/a", "use: xcron delete pay/a --dry-run\n")]
     [TestCase("--url http://b rm pay/a", "use: xcron delete [TASK...] [OPTIONS]\n")]
-    [TestCase("rm -rf pay/a", "use: xcron delete [TASK...] [OPTIONS]\n")]
+    [TestCase("rm -rf pay/a", "use: xcron delete [TASK...] [OPTIONS]. -rf is not an option")]
     [TestCase("trigger pay/a", "use: xcron run pay/a\n")]
     [TestCase("disable pay/a", "use: xcron pause pay/a\n")]
     [TestCase("start pay/a", "use: xcron resume pay/a\n")]
@@ -46,7 +46,14 @@ internal sealed class GuessTests
     [TestCase("runs --node a", "did you mean \"--url\"?")]
     [TestCase("runs a --follow", "xcron watch")]
     [TestCase("delete a --force", "did you mean \"--yes\"?")]
-    [TestCase("update a --next", "--next is not an option of \"xcron update\"\n")]
+    [TestCase("update a --next", "--next is not an option of \"xcron update\". Its own options are --")]
+    [TestCase("create a --cron @daily http://a -H secret -X PUT", "-X is not an option of \"xcron create\"; did you")]
+    [TestCase("get tasks -l env=prod", "-l is not an option of \"xcron list\"; did you mean \"--tag\"?")]
+    [TestCase("queues create mail --max-concurrent 5", "under [[queues]]")]
+    [TestCase("queue purge mail", "xcron delete --queue NAME")]
+    [TestCase("calendar add cn 2030-10-01", "| xcron calendar load NAME - --yes")]
+    [TestCase("delete -f tasks.toml", "--set NAME")]
+    [TestCase("retry --all-failed", "did you mean \"--failing\"?")]
     public async Task A_guess_is_refused_with_the_right_form(string line, string advice)
     {
         string[] arguments = [.. CommandLineParser.SplitCommandLine(line)];

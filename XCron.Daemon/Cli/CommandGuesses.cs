@@ -12,7 +12,7 @@ internal static partial class CommandGuesses
     /// <summary>The first command of each row that exists in the group is meant.</summary>
     private static readonly (string Words, string Commands)[] Verbs =
     [
-        ("ls ll ps all search find query match", "list"),
+        ("ls ll ps list-timers all search find query match", "list"),
         ("describe show inspect view cat info details", "get show list"),
         ("logs log tail executions attempts output", "runs"),
         ("add new schedule submit enqueue publish register put", "create add load"),
@@ -57,6 +57,17 @@ internal static partial class CommandGuesses
         ("login auth", "put your key into XCRON_API_KEY, and check it with: xcron whoami"),
     ];
 
+    /// <summary>What no command of a group does.</summary>
+    private static readonly (string Group, string Verbs, string Advice)[] OthersOfGroups =
+    [
+        ("queue", "create add new update edit set",
+            "declare the queue under [[queues]] in a file for \"xcron apply FILE\", or use POST /xcron/setQueue"),
+        ("queue", "purge clear empty clean obliterate", "to delete the tasks of a queue: xcron delete --queue NAME"),
+        ("queue", "delete remove rm", "use POST /xcron/deleteQueue"),
+        ("calendar", "create add new update edit set",
+            "days come from a file, or from a pipe: echo 2030-12-25 | xcron calendar load NAME - --yes"),
+    ];
+
     /// <summary>Their values may be secrets, so a suggestion does not repeat them.</summary>
     private static readonly string[] PrivateOptions = ["--body", "--text", "--header", "--note"];
 
@@ -73,6 +84,8 @@ internal static partial class CommandGuesses
         var namesTask = first == "start" && rest is [[not '-', ..], ..] && rest[0] != "server";
         if (!namesTask && Find(Others, first) is { } advice)
             return advice;
+        if (AdviceForGroup(first, rest.FirstOrDefault() ?? "") is { } groupAdvice)
+            return groupAdvice;
         if (Resolve(root, first, rest) is not var (command, arguments))
             return null;
         var path = HelpText.PathOf(command).Split(' ')[1..];
@@ -80,9 +93,12 @@ internal static partial class CommandGuesses
             return null;
 
         string[] line = [.. path, .. arguments, .. typed[..start]];
-        return CanRepeat(root, line)
-            ? $"use: xcron {string.Join(' ', line.Select(Quoted))}"
-            : $"use: {HelpText.UsageOf(command)}";
+        var meant = root.Parse(line);
+        var usage = $"use: {HelpText.UsageOf(command)}";
+        if (Mistakes.RefuseOptions(meant) is { } refusal)
+            return Mistakes.Sentences(usage, refusal);
+        var isComplete = meant.Errors.Count == 0;
+        return isComplete && CanRepeat(line) ? $"use: xcron {string.Join(' ', line.Select(Quoted))}" : usage;
 
         bool BeginsCommand(Token token) =>
             token.Type == TokenType.Command || parsed.UnmatchedTokens.Contains(token.Value);
@@ -101,6 +117,13 @@ internal static partial class CommandGuesses
         Array.Find(rows, row => row.Words.Split(' ').Contains(word, StringComparer.OrdinalIgnoreCase)).Meaning;
 
     public static string Quoted(string word) => word.AsSpan().ContainsAny("* ?") ? $"'{word}'" : word;
+
+    private static string? AdviceForGroup(string first, string second)
+    {
+        var group = Find(Nouns, first) ?? Find(Nouns, second);
+        var verb = Find(Nouns, first) is null ? first : second;
+        return Array.Find(OthersOfGroups, row => row.Group == group && row.Verbs.Split(' ').Contains(verb)).Advice;
+    }
 
     /// <summary>The noun can stand before or after the verb, or be missing.</summary>
     private static (Command Command, string[] Arguments)? Resolve(Command root, string first, string[] rest)
@@ -135,13 +158,8 @@ internal static partial class CommandGuesses
             .FirstOrDefault(static command => command is not null);
 
     /// <summary>A line is repeated whole or not at all. Without its --dry-run, it would do something else.</summary>
-    private static bool CanRepeat(Command root, string[] line)
-    {
-        if (!line.All(word => PlainWord().IsMatch(word)) || line.Intersect(PrivateOptions).Any())
-            return false;
-        var parsed = root.Parse(line);
-        return parsed.Errors.Count == 0 && Mistakes.UnknownOption(parsed) is null;
-    }
+    private static bool CanRepeat(string[] line) =>
+        line.All(word => PlainWord().IsMatch(word)) && !line.Intersect(PrivateOptions).Any();
 
     [GeneratedRegex(@"^[\w./*+-]+\z")]
     private static partial Regex PlainWord();

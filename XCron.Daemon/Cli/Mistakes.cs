@@ -8,6 +8,8 @@ namespace XCron.Daemon.Cli;
 /// <summary>Explains what is wrong with the arguments, and what was probably meant.</summary>
 internal static partial class Mistakes
 {
+    private const int MaxNamedOptions = 5;
+
     /// <summary>If the user wants help, only unknown words are mistakes. Missing or invalid values are not.</summary>
     public static void ThrowIfAny(ParseResult parsed, bool wantsHelp)
     {
@@ -39,8 +41,36 @@ internal static partial class Mistakes
         return Number().Matches(written).All(match => numbers.Remove(match.Value));
     }
 
-    /// <summary>The first word that looks like an option, but is none of the command. It may have "=VALUE".</summary>
-    public static string? UnknownOption(ParseResult parsed)
+    /// <summary>Refuses all unknown options at once, each with its right form. Null if there is none.</summary>
+    public static string? RefuseOptions(ParseResult parsed)
+    {
+        string[] options = [.. UnknownOptions(parsed).Take(MaxNamedOptions)];
+        if (options.Length == 0)
+            return null;
+
+        var command = parsed.CommandResult.Command;
+        var refusals = new List<string>();
+        var lacksAdvice = false;
+        foreach (var written in options)
+        {
+            var message = $"{written.Split('=')[0]} is not an option of \"{HelpText.PathOf(command)}\"";
+            var advised = WithAdvice(message, parsed, written);
+            lacksAdvice |= advised == message;
+            refusals.Add(advised);
+        }
+
+        var ownOptions = command.Options.Where(each => !each.Hidden).Select(each => each.Name).ToList();
+        if (lacksAdvice && command.Parents.Any() && ownOptions.Count > 0)
+            refusals.Add($"Its own options are {string.Join(", ", ownOptions)}");
+        return refusals.Aggregate(Sentences);
+    }
+
+    /// <summary>Puts a full stop between two sentences, unless the first has its own end.</summary>
+    public static string Sentences(string first, string second) =>
+        first is [.., '.' or '?'] ? $"{first} {second}" : $"{first}. {second}";
+
+    /// <summary>The words that look like options, but are none of the command. They may have "=VALUE".</summary>
+    private static IEnumerable<string> UnknownOptions(ParseResult parsed)
     {
         // The parser takes a misspelt option for an argument. "delete --dryrun x" must not delete x.
         var values = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(result => result.Tokens);
@@ -48,7 +78,7 @@ internal static partial class Mistakes
         // Words after "--" are meant as arguments, whatever they look like.
         var literal = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Select(token => token.Value);
         var words = values.Select(token => token.Value).Concat(parsed.UnmatchedTokens).Except(literal);
-        return words.FirstOrDefault(LooksLikeOption);
+        return words.Where(LooksLikeOption);
     }
 
     [GeneratedRegex("[0-9]+")]
@@ -59,8 +89,10 @@ internal static partial class Mistakes
         var command = parsed.CommandResult.Command;
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
             return RefuseCommand(parsed, word);
-        if (UnknownOption(parsed) is { } option)
-            return RefuseOption(parsed, option);
+
+        // In "get tasks -l env=prod", the options are those of another command.
+        if (RefuseOptions(parsed) is { } refusal)
+            return CommandGuesses.AdviceFor(parsed) is { } meant ? $"that is another command here; {meant}" : refusal;
 
         var extra = parsed.UnmatchedTokens.Select(UrlSecrets.Hide).FirstOrDefault();
         if (extra is null)
@@ -89,16 +121,16 @@ internal static partial class Mistakes
         return suggestion == message ? $"{message}. The commands are {string.Join(", ", names)}" : suggestion;
     }
 
+    /// <param name="message">The refusal of the option.</param>
     /// <param name="parsed">The whole line.</param>
     /// <param name="written">The option, perhaps with "=" and its value.</param>
-    private static string RefuseOption(ParseResult parsed, string written)
+    private static string WithAdvice(string message, ParseResult parsed, string written)
     {
         var command = parsed.CommandResult.Command;
         var parts = written.Split('=', 2);
         var option = parts[0];
         var value = parts.ElementAtOrDefault(1)
             ?? parsed.Tokens.Select(token => token.Value).SkipWhile(word => word != written).ElementAtOrDefault(1);
-        var message = $"{option} is not an option of \"{HelpText.PathOf(command)}\"";
         if (OptionGuesses.AdviceFor(command, option, value) is { } advice)
             return $"{message}; {advice}";
 

@@ -14,8 +14,8 @@ internal static partial class OptionGuesses
     /// </summary>
     private static readonly (string Words, string Forms)[] Rows =
     [
-        ("--from --since --after --start", "--since --from --after"),
-        ("--to --until --before --end", "--until --to"),
+        ("--from --since --after --start --start-date --start-time", "--since --from --after"),
+        ("--to --until --before --end --end-date --end-time", "--until --to"),
         ("--cron --schedule --expression --spec", $"--schedule {Schedule}"),
         ("--at --time --when --date --run-at", $"--at --schedule {Schedule}"),
         ("--delay --in --every --interval", $"--schedule {Schedule}"),
@@ -35,7 +35,7 @@ internal static partial class OptionGuesses
         ("--tail --last --max --top --lines --count --limit", "--limit --count"),
         ("--sort --sort-by --order-by", "--order"),
         ("--state --status", "--state --status"),
-        ("--failed --errors", "--failing"),
+        ("--failed --all-failed --errors", "--failing"),
         ("--filter --grep --query", "--search"),
         ("--label --labels --selector -l", "--tag"),
         ("--namespace --team", "--prefix"),
@@ -69,6 +69,8 @@ internal static partial class OptionGuesses
             "--format" when value != "json" && Has(command, "--schedule") => Name(command, "--schedule", option, value),
             "-o" or "--output" or "--format" => OfFormat(command, value),
             "-f" when Has(command, "FILE") => Name(command, "FILE", option, value),
+            "-f" or "--file" or "--filename" when Has(command, "--set") && Path.HasExtension(value) =>
+                "to select the tasks of a file, name its set: --set NAME",
             "-f" or "--follow" or "--watch" or "-w" when showsRuns => "to see runs as they happen, use: xcron watch",
             "-f" => Name(command, Has(command, "--wait") ? "--wait" : "--yes", option, value),
             "-n" when Has(command, "NAME") => Name(command, "NAME", option, value),

@@ -9,6 +9,10 @@ internal sealed class ConfigurationErrorsTests
 
     [TestCase("http_prot = 1", "1: http_prot is not a setting; did you mean http_port?")]
     [TestCase("HTTP-Port = 1", "1: HTTP-Port is not a setting; did you mean http_port?")]
+    [TestCase(
+        "retention = 1",
+        "1: retention is not a setting; similar ones are completed_retention, failed_retention. "
+        + "xcron help settings lists them all.")]
     [TestCase("colour = 1", "1: colour is not a setting; xcron help settings lists them all.")]
     [TestCase("[peer]\nslef = \"\"", "2: [peer] slef is not a setting; did you mean [peer] self?")]
     [TestCase("self = \"\"", "1: self is not a setting; did you mean [peer] self?")]

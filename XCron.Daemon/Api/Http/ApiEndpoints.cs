@@ -89,7 +89,7 @@ internal sealed class ApiEndpoints
             if (route is null)
                 await ResponseWriter.ErrorAsync(context, requestId, UnknownPath(request));
             else if (request.Method != route.Call.Method)
-                await RefuseMethodAsync(context, requestId, route.Call.Method);
+                await RefuseMethodAsync(context, requestId, route.Call);
             else if (RefuseOrReroute(request, ref route) is { } refusal)
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
@@ -182,12 +182,13 @@ internal sealed class ApiEndpoints
         _ => false,
     };
 
-    private static Task RefuseMethodAsync(HttpContext context, Guid requestId, string allowed)
+    private static Task RefuseMethodAsync(HttpContext context, Guid requestId, ApiCall call)
     {
-        context.Response.Headers.Allow = allowed;
+        context.Response.Headers.Allow = call.Method;
+        var inputs = PathGuesses.InputsOf(call).English;
         var error = new ApiError(
             ApiCode.NoSuchPath,
-            $"the method is {context.Request.Method}; for this path it must be {allowed}",
+            $"the method is {context.Request.Method}; for this path it must be {call.Method}{inputs}",
             ApiReason.MethodNotAllowed);
         return ResponseWriter.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
     }

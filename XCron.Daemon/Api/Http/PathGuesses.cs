@@ -12,6 +12,7 @@ namespace XCron.Daemon.Api.Http;
 internal static partial class PathGuesses
 {
     private const int MaxChars = 200;
+    private const int MaxInputs = 16;
 
     private static readonly Dictionary<string, ApiCall> Calls = ApiCalls.All
         .Where(static call => call.Path.StartsWith(ApiEndpoints.Prefix, StringComparison.Ordinal))
@@ -25,6 +26,17 @@ internal static partial class PathGuesses
         var path = request.Path.Value ?? "";
         var advice = path.Length > MaxChars ? null : AdviceFor(request.Method, path, request.PathBase, monitorPort);
         return new ApiError(ApiCode.NoSuchPath, GuessRefusals.NoSuchPath(advice ?? AllPaths));
+    }
+
+    /// <summary>Names the fields or parameters of a call. Who has guessed its path would guess these next.</summary>
+    public static Wording InputsOf(ApiCall call)
+    {
+        var body = call.Binding?.Body;
+        var names = (body ?? call.Binding?.Query)?.AllowedNames ?? [];
+        if (names.Count == 0)
+            return Wording.None;
+        var listed = string.Join(", ", names.Count > MaxInputs ? [.. names.Take(MaxInputs), "…"] : names);
+        return body is null ? GuessRefusals.WithParameters(listed) : GuessRefusals.WithFields(listed);
     }
 
     private static Wording? AdviceFor(string method, string path, string pathBase, int monitorPort)
@@ -44,12 +56,15 @@ internal static partial class PathGuesses
             return Use(ApiCalls.ExactOpenApi);
         if (Has("docs", "doc", "redoc", "help", "manual"))
             return GuessRefusals.UseManual($"{pathBase}/manual", openApi);
+        if (Has("dlq", "dead", "failed", "failures"))
+            return GuessRefusals.UseCall(HttpMethods.Get, $"{pathBase}{ApiCalls.ListRuns.Path}?status=failed");
         if ((Misspelt(last) ?? CallOf(method, words, last)) is { } call)
             return Use(call);
         return Has("ui", "dashboard", "admin", "console", "login") ? GuessRefusals.UseConsole($"{pathBase}/") : null;
 
         bool Has(params string[] wanted) => words.Intersect(wanted).Any();
-        Wording Use(ApiCall meant) => GuessRefusals.UseCall(meant.Method, pathBase + meant.Path);
+        Wording Use(ApiCall meant) =>
+            Wording.Concat(GuessRefusals.UseCall(meant.Method, pathBase + meant.Path), InputsOf(meant));
     }
 
     /// <summary>Reads a verb and a noun from the words. Without a verb, the method counts, as in REST.</summary>

@@ -51,7 +51,9 @@ internal sealed class ChangeCommand(string verb)
         var names = cli.Get(Tasks) ?? [];
         var hasFilter = TaskFilters.Query(cli).Count > 0;
         var hasNames = names.Length > 0;
-        if (hasNames == hasFilter)
+        if (!hasNames && !hasFilter)
+            throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix TEXT");
+        if (hasNames && hasFilter)
             throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix, but not both");
 
         var onlyName = names is [var only] ? only : null;

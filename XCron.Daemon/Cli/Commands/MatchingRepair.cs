@@ -23,6 +23,8 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
         {
             (not null, []) => false,
             (null, [_, ..] filters) when filters.TrueForAll(static filter => filter.Value != "") => true,
+            (null, []) => throw CommandException.Usage(
+                "name a TASK, or select tasks with a filter, such as --failing or --prefix TEXT"),
             _ => throw CommandException.Usage("name a TASK, or use a filter such as --prefix, but not both"),
         };
 

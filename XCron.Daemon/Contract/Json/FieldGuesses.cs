@@ -77,6 +77,7 @@ internal static class FieldGuesses
         new("calendar_name", "calendar", Same),
         new("successful_jobs_history_limit failed_jobs_history_limit history_limit", "keep_runs", Same),
         new("jobs job task schedules crons items", "tasks", Hidden),
+        new("defaults default default_args common", "tasks", GuessRefusals.NoDefaults),
 
         // What a task does not have.
         new("priority lifo", "callback", GuessRefusals.NoPriorities),

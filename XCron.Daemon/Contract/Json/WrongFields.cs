@@ -14,19 +14,24 @@ internal sealed class WrongFields
     private const int MaxDepth = 4;
 
     private readonly FieldTable _root;
+    private readonly ApiError _first;
     private readonly List<Wording> _found = [];
 
     // The objects whose fields a message has listed. Once is enough.
     private readonly HashSet<FieldTable> _listed = [];
 
-    private WrongFields(FieldTable root) => _root = root;
+    private WrongFields(FieldTable root, ApiError first)
+    {
+        _root = root;
+        _first = first;
+    }
 
     /// <param name="first">The error of the first reading. Its code stays.</param>
     /// <param name="document">The object.</param>
     /// <param name="table">Its fields.</param>
     public static ApiError Explain(ApiError first, ReadOnlyMemory<byte> document, FieldTable table)
     {
-        var fields = new WrongFields(table);
+        var fields = new WrongFields(table, first);
         if (!fields.TryRead(document, table, table.Prefix, depth: 0) || fields._found.Count == 0)
             return first;
         var all = first.IsAboutShape ? fields._found : fields._found.Prepend(first.Text);
@@ -57,6 +62,8 @@ internal sealed class WrongFields
             var isObject = raw.Span is [(byte)'{', ..];
             if (position < 0)
                 AddUnknown(table, prefix, FieldTable.Shorten(utf8Name), value, isObject ? raw : default, depth);
+            else if (IsWrongCollection(table.Fields[position], raw.Span))
+                AddWrongCollection(table.Fields[position], prefix, shown);
             else if (isNull || table.Fields[position] is not { Type: FieldType.Object, Fields: { } inner } known)
                 continue;
             else if (isObject)
@@ -66,6 +73,21 @@ internal sealed class WrongFields
         }
 
         return json.Error is null;
+    }
+
+    /// <summary>A list where a map belongs, as in "tags": ["a"], or the reverse.</summary>
+    private static bool IsWrongCollection(Field field, ReadOnlySpan<byte> value) => field switch
+    {
+        { Type: FieldType.Object, Fields: null } => value is [(byte)'[', ..],
+        { Type: FieldType.Array } => value is [(byte)'{', ..],
+        _ => false,
+    };
+
+    /// <summary>If the first error is about a value, it is named already, and may be this one.</summary>
+    private void AddWrongCollection(Field field, string prefix, Wording shown)
+    {
+        if (_first.IsAboutShape)
+            _found.Add(FieldRefusals.Wrong(prefix + field.Name, shown, field.Expected));
     }
 
     private void ReadInner(ReadOnlyMemory<byte> document, FieldTable table, string prefix, int depth)

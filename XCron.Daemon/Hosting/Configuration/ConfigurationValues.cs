@@ -111,9 +111,14 @@ internal sealed class ConfigurationValues
     {
         if (setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal))
             return $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]].";
-        return NearMiss.Find(setting.Path) is { } near
-            ? $"; did you mean {setting.Spell(near)}?"
-            : "; xcron help settings lists them all.";
+        if (NearMiss.Find(setting.Path) is { } near)
+            return $"; did you mean {setting.Spell(near)}?";
+
+        var lastWord = setting.Path.Split('.', '_', '-')[^1];
+        var related = Settings.All.Where(key => key.Name.Split('_').Contains(lastWord)).Select(setting.Spell).ToList();
+        return related.Count == 0
+            ? "; xcron help settings lists them all."
+            : $"; similar ones are {string.Join(", ", related)}. xcron help settings lists them all.";
     }
 
     private bool IsDefault(ConfigurationKey key) => TextOf(key) == key.DefaultToml;

@@ -64,7 +64,11 @@ internal static class GuessRefusals
         new("a queue has no retries; give each task \"retry\"", "队列没有重试设置，请在各任务中填写 \"retry\"");
 
     public static readonly Wording AlertsAreInSettings = new(
-        "the server's configuration says where alerts go, so leave it out", "告警的接收方由服务器配置决定，请删除此项");
+        "the server's setting alerts.to says where alerts go, so leave it out",
+        "告警的接收方由服务器的配置项 alerts.to 决定，请删除此项");
+
+    public static readonly Wording NoDefaults =
+        new("there are no defaults, so write these fields into each task", "没有默认值一节，请把这些字段写在每个任务中");
 
     public static readonly Wording CredentialsAreHeaders = new(
         "send credentials in callback.headers, such as the header Authorization",
@@ -105,6 +109,11 @@ internal static class GuessRefusals
         new("this path does not exist; {0}", "该路径不存在，{0}", advice);
 
     public static Wording UseCall(object? method, object? path) => new("use {0} {1}", "请使用 {0} {1}", method, path);
+
+    public static Wording WithFields(object? names) => new(" with the JSON fields {0}", "，JSON 字段有 {0}", names);
+
+    public static Wording WithParameters(object? names) =>
+        new(" with the query parameters {0}", "，查询参数有 {0}", names);
 
     public static Wording AllPaths(object? prefix, object? names) =>
         new("paths under {0} are {1}", "{0} 之下的路径有 {1}", prefix, names);
