@@ -25,9 +25,9 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
     }
 
     [Test]
-    public async Task The_search_opens_a_page_and_a_run_and_shows_names_as_text()
+    public async Task The_search_opens_a_page_and_a_run_and_shows_a_title_as_text()
     {
-        await CreateAsync("<b>mail</b>", "+1s");
+        await CreateAsync("welcome", "+1s", title: "<b>mail</b>");
         var runId = (await Receiver.WaitForAsync(1)).First().RunId;
         await Tab.GoToAsync("/");
 
@@ -95,9 +95,9 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
         await Tab.Page.Keyboard.PressAsync("Enter");
     }
 
-    private async Task CreateAsync(string name, string format) => await Server.PostAsync(
+    private async Task CreateAsync(string name, string format, string title = "A task") => await Server.PostAsync(
         "/xcron/createTask",
         $$"""
-        {"name":"{{name}}", "format":"{{format}}", "callback": {"url":"{{Receiver.Url}}"} }
+        {"name":"{{name}}", "title":"{{title}}", "format":"{{format}}", "callback": {"url":"{{Receiver.Url}}"} }
         """);
 }
