@@ -19,7 +19,10 @@ internal sealed partial class ConsoleFilesTests
     /// <summary>The modules of each part that browsers load only when somebody opens it.</summary>
     private static readonly string[][] OnDemand =
     [
-        ["pages/edit.js", "parts/schedule-form.js", "texts/edit.js"],
+        [
+            "pages/edit.js", "pages/edit.css", "parts/schedule-form.js", "parts/schedule-preview.js",
+            "parts/task-sections.js", "parts/task-values.js", "texts/edit.js",
+        ],
         [
             "pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-effect.js", "parts/calendar-files.js",
             "texts/calendars.js",

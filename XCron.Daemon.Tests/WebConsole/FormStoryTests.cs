@@ -37,6 +37,8 @@ internal sealed partial class FormStoryTests() : StoryFixture(HttpStatusCode.OK)
             await (page == "/new"
                 ? tab.Page.Locator("#url").FillAsync(Receiver.Url)
                 : tab.Page.Locator("header.title button").ClickAsync());
+            if (field == "done_within")
+                await tab.Page.GetByLabel("这次留待修复").CheckAsync();
             var (control, message) = (tab.Page.Locator($"#{field}"), tab.Page.Locator($"#{field}-error"));
             await control.EvaluateAsync("control => control.closest('details')?.setAttribute('open', '')");
             await control.FillAsync(typed);
@@ -88,7 +90,7 @@ internal sealed partial class FormStoryTests() : StoryFixture(HttpStatusCode.OK)
         await Tab.GoToAsync("/new");
         await Tab.Page.Locator("#url").FillAsync(Receiver.Url);
         await Tab.Page.Locator("#name").FillAsync("settle");
-        await Tab.Page.GetByText("More options").ClickAsync();
+        await Tab.Page.GetByText("Limits and late runs").ClickAsync();
         await Tab.Page.Locator("#overlap").SelectOptionAsync("skip");
         await Tab.Page.Locator("#deadline").FillAsync("60");
         await Tab.Page.Locator("[name=promise]").Nth(1).CheckAsync();
@@ -96,11 +98,11 @@ internal sealed partial class FormStoryTests() : StoryFixture(HttpStatusCode.OK)
 
         var edit = $"{Tab.Page.Url}/edit";
         await Tab.GoToAsync(edit);
-        await Tab.Page.Locator("#in_order").SelectOptionAsync("false");
+        await Tab.Page.GetByLabel("keep the run open for a repair").CheckAsync();
         Assert.That(await SavesInOrderAsync(), Is.False);
 
         await Tab.GoToAsync(edit);
-        await Tab.SeesAsync("Not in order.");
+        await Expect(Tab.Page.GetByLabel("keep the run open for a repair")).ToBeCheckedAsync();
         await Tab.Page.Locator("#title").FillAsync("Settlement");
         Assert.That(await SavesInOrderAsync(), Is.False);
     }

@@ -187,9 +187,8 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.FillAsync("Schedule", "@yearly");
         await Tab.FillAsync("URL to call", Receiver.Url);
         await Tab.Page.Locator("#name").FillAsync("sync");
-        await Tab.Page.GetByText("Alert if it has not succeeded in time").ClickAsync();
+        await Tab.Page.GetByLabel("let a later success make up for it").CheckAsync();
         await Tab.FillAsync("Done within", "5h");
-        await Tab.Page.Locator("#only_latest").SelectOptionAsync("true");
         await Tab.ClickAsync("Create task");
         await Tab.ClickAsync("Edit");
         await Tab.FillAsync("Title", "Prices");

@@ -125,7 +125,6 @@ internal sealed class SettlementStoryTests
         var before = await DefinitionOfAsync(id);
 
         await _page.GoToAsync($"/tasks/{id}/edit");
-        await _page.Page.GetByText("More options").ClickAsync();
         await _page.FillAsync("Runs to keep", "60");
         await _page.ClickAsync("Save");
 

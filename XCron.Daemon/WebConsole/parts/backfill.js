@@ -4,14 +4,14 @@ import { post } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { dateAndClock, number, text } from '../core/language.js';
 import { askFirst, confirmLoss, say } from '../core/notices.js';
+import { toWallTime } from '../core/zones.js';
 import { words } from '../texts/backfill.js';
 
 const DayMs = 86_400_000;
 
 /** @param {Task} task The first step. @param {string} timeZone Of its chain. @param {string} [at] Suggested. */
 export async function askAndBackfill(task, timeZone, at) {
-  // Swedish dates are written as in ISO 8601.
-  const date = at ? new Intl.DateTimeFormat('sv', { timeZone }).format(Number(at) * 1000) : '';
+  const date = at ? toWallTime(Number(at), timeZone).slice(0, 10) : '';
   const range = { from: date, to: date };
 
   /** @param {'from' | 'to'} end */
@@ -56,7 +56,7 @@ async function confirmAndSend(request, timeZone) {
   const [first, last] = [times[0], times.at(-1)].map(unix => dateAndClock(Number(unix), timeZone));
   const isWanted = await confirmLoss({
     title: words.sendTitle(number(steps.reduce((sum, step) => sum + step.runs, 0))),
-    loss: first === last ? first : `${first} – ${last}`,
+    loss: `${first === last ? first : `${first} – ${last}`} (${timeZone})`,
     lines: [...steps.map(step => `${step.name ?? step.task_id}: ${number(step.runs)}`), ...warnings],
     warning: request.again && words.twice,
     action: request.again ? text.action.again : words.send,

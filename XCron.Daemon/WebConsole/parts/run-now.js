@@ -2,7 +2,7 @@
 
 import { ApiError, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { exact, now, number, text } from '../core/language.js';
+import { duration, exact, now, number, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/run-now.js';
 import { change, firstOf, named, startsFollowers, unedited } from './actions.js';
@@ -29,11 +29,23 @@ export async function askAndRun(tasks) {
 const questionOf = (tasks, hasOwnBody) => ({
   title: words.title(named(tasks)),
   loss: words.now(number(tasks.length), exact(now()))
-    + (tasks.some(task => startsFollowers(task, hasOwnBody)) ? text.send.followers : ''),
+    + (tasks.some(task => startsFollowers(task, hasOwnBody)) ? text.send.followers : '')
+    + (tasks.length === 1 ? retriesOf(tasks[0]) : words.ownLimits),
   lines: tasks.length > 1 ? firstOf(tasks.map(nameOf)) : [],
   warning: !hasOwnBody && tasks.some(task => task.open_failure) && words.noRetry,
   action: hasOwnBody ? words.action : text.action.run,
 });
+
+/** An extra run is owed to no due time, so even a task in order gives up on it. @param {Known} task */
+function retriesOf({ retry, type, in_order, next_run_time, predecessor, state }) {
+  if (retry?.for) return words.keepsTrying(duration(retry.for));
+  if (!retry?.max_attempts) return words.ownLimits;
+  if (retry.max_attempts === 1) return words.oneAttempt;
+  const limit = words.attempts(retry.max_attempts);
+  if (in_order) return limit + words.unlikeScheduled;
+  const hasNextRun = type === Repeating && state !== 'paused' && (next_run_time || predecessor);
+  return hasNextRun ? limit + words.endsAtNextRun : limit;
+}
 
 /** If the node refuses the body, the question comes again with what was typed. @param {Known} task */
 async function askWithBody(task) {

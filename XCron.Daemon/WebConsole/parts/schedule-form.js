@@ -1,38 +1,25 @@
 // The part of a task's form that says when it runs, and explains what was typed.
 
-import { Question } from '../core/api.js';
+import { get, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, dateAndClock, day, duration, now, number, text, time } from '../core/language.js';
-import { zone } from '../core/zones.js';
+import { duration, now, text } from '../core/language.js';
+import { redraw } from '../core/router.js';
+import { knownZone, readerZone } from '../core/zones.js';
 import { words } from '../texts/edit.js';
 import { choice, errorOf, input, select } from './form.js';
-import { isManual } from './runs.js';
-import { moment, numbers, takesCalendar } from './task-request.js';
+import { drawDaysOff, drawReadings, drawTimes } from './schedule-preview.js';
+import { lineTo } from './steps.js';
+import { numbers, takesCalendar } from './task-request.js';
+import { momentIn, wallTimeIn, withFormat, zoneIn } from './task-values.js';
 
 /** @typedef {import('./form.js').Form} Form */
-/** @typedef {import('./task-request.js').Values} Values */
 
 const Delays = [60, 600, 3600, 86400];
-const DaysOffShown = 12;
+const LongestChain = 100;
+const TaskName = /^[\w.:/-]{1,128}$/;
 
 /** The values on which the explanation depends. */
 export const Explained = ['kind', 'format', 'timezone', 'calendar', 'day_off', 'working_days', 'after'];
-
-/** The form's own values for a format: `kind`, and for @after its two parts. @param {string} format */
-export function partsOf(format) {
-  const [isAfter, after = '', outcome = ''] = format.match(/^\s*@after\s+(\S*)\s*(\S*)/i) ?? [];
-  const kind = isAfter ? 'after' : isManual({ format }) ? 'manual' : 'repeating';
-  return { kind, after, outcome: outcome.toLowerCase() };
-}
-
-/** The values with the type and the format that the API expects. @param {Values} values @returns {Values} */
-export const withFormat = values => ({
-  ...values,
-  type: values.kind === 'once' ? '2' : '1',
-  ...values.kind === 'once' && { format: moment.read(values.when), timezone: '' },
-  ...values.kind === 'after' && { format: `@after ${values.after.trim()} ${values.outcome}` },
-  ...values.kind === 'manual' && { format: '@manual' },
-});
 
 export class ScheduleForm {
   #preview = new Question('previewSchedule');
@@ -52,12 +39,33 @@ export class ScheduleForm {
   }
 
   async explain() {
-    const { kind, format, timezone, calendar, day_off, working_days, after } = this.form.values;
+    const { kind, after } = this.form.values;
+    if (kind === 'repeating') await this.#askForPreview();
+    if (kind !== 'after') return;
+    await Promise.all([
+      this.#predecessors.ask({ q: after.trim(), type: 1, limit: 20, partial: 'true' }), this.#findChainZone(),
+    ]);
+  }
+
+  async #askForPreview() {
+    const { format, timezone, calendar, day_off, working_days } = this.form.values;
     const rule = calendar && takesCalendar(withFormat(this.form.values))
       && { calendar, day_off: day_off === 'skip' ? '' : day_off, working_days: numbers.read(working_days).join() };
-    const schedule = format.normalize('NFKC');
-    if (kind === 'repeating') await this.#preview.ask({ format: schedule, timezone, count: 5, ...rule });
-    if (kind === 'after') await this.#predecessors.ask({ q: after.trim(), type: 1, limit: 20, partial: 'true' });
+    await this.#preview.ask({ format: format.normalize('NFKC'), timezone: timezone.trim(), count: 5, ...rule });
+    const { data, error } = this.#preview;
+    if (!timezone.trim() && !error) this.#learn({ defaultZone: data?.timezone ?? '' });
+  }
+
+  async #findChainZone() {
+    const { after } = this.form.values;
+    const chainZone = await zoneOfChain(after.trim()).catch(() => '');
+    if (after === this.form.values.after) this.#learn({ chainZone });
+  }
+
+  /** Unlike an edit, this leaves an error at its field. @param {Form['values']} values */
+  #learn(values) {
+    this.form.values = { ...this.form.values, ...values };
+    redraw();
   }
 
   draw() {
@@ -66,61 +74,111 @@ export class ScheduleForm {
     const isFixed = (/** @type {string} */ other) => this.isStored && (other === 'once') !== (kind === 'once');
     return [
       choice(form, 'kind', words.when, words.kinds, isFixed),
-      kind === 'once' ? drawMoment(form)
-        : kind === 'after' ? this.#drawAfter()
-        : kind === 'manual' ? h('p', { key: 'manual', class: 'quiet' }, words.manual)
-        : this.#drawRepeating(),
+      kind === 'once' && this.#drawOnce(),
+      kind === 'after' && this.#drawAfter(),
+      kind === 'manual' && this.#drawManual(),
+      kind === 'repeating' && this.#drawRepeating(),
+    ];
+  }
+
+  /** @param {Record<string, any>} [properties] @param {string} [hint] */
+  #drawZone(properties, hint) {
+    return [input(this.form, 'timezone', { list: 'zones', ...properties }, hint), this.#zones];
+  }
+
+  #drawOnce() {
+    const { form, isStored } = this;
+    const { when, timezone } = form.values;
+    const isZoneKnown = !timezone.trim() || knownZone(timezone.trim());
+    const moment = Number(momentIn(form.values, 'when'));
+    return [
+      h('div', { key: 'once', class: 'pair' },
+        timeInput(form, 'when', { required: !isStored }, isStored && !when ? words.keepsItsTime : ''),
+        this.#drawZone({ placeholder: readerZone() })),
+      h('p', { class: 'suggestions' }, Delays.map(delay => h('button', {
+        type: 'button', onclick: () => form.set('when', String(Math.floor(now() + delay))),
+      }, text.time.ahead(duration(delay))))),
+      h('div', { key: 'moment', class: 'meaning once' },
+        isZoneKnown ? drawTimes(moment ? [moment] : [], zoneIn(form.values)) : h('p', {}, words.unknownZone)),
     ];
   }
 
   #drawAfter() {
-    return h('div', { key: 'after', class: 'pair' },
-      input(this.form, 'after', { required: true, list: 'predecessors', placeholder: 'pay/settle' }),
-      select(this.form, 'outcome', ['', 'fails', 'ends'], words.outcomes),
-      h('datalist', { id: 'predecessors' },
-        this.#predecessors.data?.tasks.map(({ name }) => name && h('option', { value: name }))));
+    const { chainZone } = this.form.values;
+    return [
+      h('div', { key: 'after', class: 'pair' },
+        input(this.form, 'after', { required: true, list: 'predecessors', placeholder: 'pay/settle' }),
+        select(this.form, 'outcome', ['', 'fails', 'ends'], words.outcomes),
+        h('datalist', { id: 'predecessors' },
+          this.#predecessors.data?.tasks.map(({ name }) => name && h('option', { value: name })))),
+      h('p', { key: 'chain', id: 'chain-zone', class: 'quiet', 'aria-live': 'polite' }, words.chainZone(chainZone)),
+    ];
+  }
+
+  #drawManual() {
+    return [
+      h('p', { key: 'manual', class: 'quiet' }, words.manual),
+      h('div', { key: 'zone', class: 'rule' }, this.#drawZone({}, words.zoneOfRuns)),
+    ];
   }
 
   #drawRepeating() {
     const { form } = this;
-    const { error, refusal, data } = this.#preview;
-    /** @type {typeof data} */
-    const preview = error ? refusal?.data : data;
+    const { error, refusal } = this.#preview;
     const mistake = error ? errorOf(refusal) : null;
-
-    // After a refused save, the same text already stands at its field.
-    const meaning = mistake ? mistake.message !== form.error?.message && mistake.message : preview?.description;
     const marks = (/** @type {string} */ name) =>
       mistake && (mistake.field || 'format') === name && { 'aria-invalid': 'true', 'aria-describedby': 'meaning' };
-    const readings = preview?.readings;
     const names = this.#calendars.data?.calendars.map(({ name }) => name) ?? [];
     return [
-      h('div', { key: 'format', class: 'pair' },
+      h('div', { key: 'format', class: 'pair schedule' },
         input(form, 'format', { class: 'code-input', required: true, ...marks('format') }),
-        input(form, 'timezone', { list: 'zones', placeholder: zone(), ...marks('timezone') }),
-        this.#zones),
+        this.#drawZone({ placeholder: form.values.defaultZone, ...marks('timezone') })),
       h('p', { class: 'suggestions' }, Object.entries(words.schedules).map(([schedule, name]) => h('button', {
         type: 'button', onclick: () => form.set('format', schedule),
         'aria-pressed': String(schedule === form.values.format),
       }, name))),
       names.length > 0 && takesCalendar(withFormat(form.values)) && drawRule(form, names),
-      readings ? drawReadings(form, readings) : h('div', { key: 'meaning', class: 'meaning' },
+      this.#drawMeaning(mistake?.message),
+    ];
+  }
+
+  /** @param {string} [mistake] */
+  #drawMeaning(mistake) {
+    const { error, refusal, data } = this.#preview;
+    /** @type {typeof data} */
+    const preview = error ? refusal?.data : data;
+    const readings = preview?.readings;
+    const description = preview?.description && [preview.description, ' ', h('small', {}, preview.timezone)];
+
+    // After a refused save, the same text already stands at its field.
+    const meaning = mistake ? mistake !== this.form.error?.message && mistake : description;
+    return [
+      readings ? drawReadings(this.form, readings) : h('div', { key: 'meaning', class: 'meaning' },
         h('p', { id: 'meaning', class: error && 'error', 'aria-live': 'polite' }, meaning),
-        h('ol', {}, preview?.times.map(unix => h('li', { key: unix },
-          time(unix, dateAndClock), h('small', { class: 'wide-only' }, ahead(unix)))))),
+        drawTimes(preview?.times ?? [], preview?.timezone)),
       !readings && preview?.days_off && drawDaysOff(preview.days_off),
       h('p', { key: 'warnings', class: 'warning', 'aria-live': 'polite' }, !readings && preview?.warnings?.join(' ')),
     ];
   }
 }
 
-/** @param {Form} form */
-const drawMoment = form => [
-  input(form, 'when', { type: 'datetime-local', step: 1, required: true }),
-  h('p', { class: 'suggestions' }, Delays.map(delay => h('button', {
-    type: 'button', onclick: () => form.set('when', moment.show(now() + delay)),
-  }, text.time.ahead(duration(delay))))),
-];
+/** The zone of the first task of a chain. @param {string} name Of any task in it, perhaps only half typed. */
+async function zoneOfChain(name) {
+  if (!TaskName.test(name)) return '';
+
+  // A name comes before all longer ones that begin with it.
+  const { tasks: [task] } = await get('listTasks', { name_prefix: name, order: 'name', limit: 1 });
+  if (task?.name !== name) return '';
+  const [first] = await lineTo(task, LongestChain);
+  return first.timezone ?? '';
+}
+
+/**
+ * A date and a time in the zone of the form.
+ * @param {Form} form @param {string} name @param {Record<string, any>} properties @param {string} hint
+ */
+export const timeInput = (form, name, properties, hint) =>
+  input(form, name, { type: 'datetime-local', step: 1, value: wallTimeIn(form.values, name), ...properties }, hint);
 
 /** @param {Form} form @param {string[]} calendars */
 const drawRule = (form, calendars) => h('div', { key: 'rule', class: 'rule' },
@@ -129,18 +187,3 @@ const drawRule = (form, calendars) => h('div', { key: 'rule', class: 'rule' },
     select(form, 'day_off', ['skip', 'next', 'previous'], words.daysOff),
     input(form, 'working_days', { class: 'code-input' }),
   ]);
-
-/** @param {Form} form @param {Reading[]} readings */
-const drawReadings = (form, readings) => h('fieldset', { key: 'readings', class: 'readings' },
-  h('legend', { id: 'meaning' }, words.ambiguous),
-  readings.map(({ dialect, format, description }) => h('button', {
-    type: 'button', onclick: () => form.set('format', format),
-  }, description, h('small', {}, words.dialects[dialect] ?? dialect, ' · ', h('code', {}, format)))));
-
-/** @param {DayOff[]} days */
-const drawDaysOff = days => h('div', { key: 'days-off', class: 'days-off' },
-  h('h2', {}, words.changedRuns),
-  h('ul', { class: 'names' },
-    days.slice(0, DaysOffShown).map(({ date, moved_to }) =>
-      h('li', {}, h('s', {}, day(date)), moved_to ? ` → ${day(moved_to)}` : ` ${text.outcome.skipped}`)),
-    days.length > DaysOffShown && h('li', {}, text.others(number(days.length - DaysOffShown)))));

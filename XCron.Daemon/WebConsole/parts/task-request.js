@@ -1,6 +1,7 @@
 // A task as the fields of a form, and as the request that creates or changes it.
 
 import { text as texts } from '../core/language.js';
+import { fromWallTime, toWallTime } from '../core/zones.js';
 import { isManual } from './runs.js';
 
 /** @typedef {Record<string, string>} Values What stands in the form, by field. */
@@ -67,13 +68,10 @@ const pairs = {
   show: value => Object.entries(value).map(pair => pair.join(': ')).join('\n'),
 };
 
-/** A moment on the reader's clock, as the browser's own control has it: "2026-12-24T08:00:00". */
+/** A moment in the zone of the page, as the browser's own control has it: "2026-12-24T08:00:00". */
 export const moment = {
-  read: (/** @type {string} */ text) => String(Math.floor(new Date(text).getTime() / 1000)),
-  show: (/** @type {string | number} */ unix) => {
-    const date = new Date(Number(unix) * 1000);
-    return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
-  },
+  read: (/** @type {string} */ text) => String(fromWallTime(text)),
+  show: (/** @type {string | number} */ unix) => toWallTime(Number(unix)),
 };
 
 /** @param {Values} values */
@@ -131,8 +129,8 @@ const Fields = {
   needs: { kind: names, applies: isScheduled },
   deadline: { kind: period },
   jitter: { kind: period, applies: hasDueTimes },
-  start_at: { kind: moment, applies: isScheduled },
-  end_at: { kind: moment, applies: isScheduled },
+  start_at: { kind: words, applies: isScheduled },
+  end_at: { kind: words, applies: isScheduled },
   max_runs: { kind: amount, applies: isScheduled },
   keep_runs: { kind: amount, usual: '20' },
   queue: { kind: words, usual: 'default' },
@@ -185,7 +183,7 @@ export const valuesOf = task => ({
  * The request that creates the task, without what goes without saying.
  * @param {Values} values
  * @param {any} [task] The task that the values came from. A field that was not edited has its exact value, because a
- * control cannot show everything: milliseconds, for example, or an hour that the clock repeats.
+ * control cannot show everything, such as the spaces around the value of a header.
  * @returns {any} @throws {Unreadable}
  */
 export function requestOf(values, task = {}) {

@@ -1,0 +1,164 @@
+// What a task's form holds beyond the API's own fields, and the request that it all stands for.
+
+import { now } from '../core/language.js';
+import { fromWallTime, knownZone, readerZone, toWallTime } from '../core/zones.js';
+import { isManual } from './runs.js';
+import { applies, changesOf, requestOf, valuesOf } from './task-request.js';
+
+/** @typedef {import('./task-request.js').Values} Values */
+
+/** @typedef {'none' | 'each' | 'unordered' | 'latest'} Answer What happens to a run that keeps failing. */
+
+export const FirstSchedule = '*/5 * * * *';
+
+const Once = 2;
+
+/** The API refuses options that drop runs of a task in order. */
+const DropsNoRun = { misfire: 'fire_all', overlap: 'queue', deadline: '' };
+
+/** A whole minute, some ten minutes from now. */
+const soon = () => Math.ceil(now() / 60 + 10) * 60;
+
+/** The form's own values for a format: `kind`, and for @after its two parts. @param {string} format */
+export function partsOf(format) {
+  const [isAfter, after = '', outcome = ''] = format.match(/^\s*@after\s+(\S*)\s*(\S*)/i) ?? [];
+  const kind = isAfter ? 'after' : isManual({ format }) ? 'manual' : 'repeating';
+  return { kind, after, outcome: outcome.toLowerCase() };
+}
+
+/**
+ * The API's own fields as text, the parts of the format, and these:
+ * `when` is the time of a task that runs once, and `promise` is the {@link Answer}.
+ * `chainZone` is the zone of a follower's chain, and `defaultZone` that of the node. Each is empty until it is known.
+ * @param {any} task @param {boolean} [isEdited] Such a task gets no time that nobody has chosen.
+ * @returns {Values}
+ */
+export function formValuesOf(task, isEdited) {
+  const isOnce = task.type === Once;
+  const parts = { ...partsOf(task.format), ...isOnce && { kind: 'once' } };
+  const timezone = isOnce ? knownZone(task.timezone) ?? readerZone() : task.timezone ?? '';
+  const proposed = isEdited ? '' : String(soon());
+  return {
+    ...valuesOf(task),
+    ...parts,
+    timezone,
+    format: parts.kind === 'repeating' ? task.format : FirstSchedule,
+    when: isOnce && task.next_run_time ? toWallTime(Number(task.next_run_time), timezone) : proposed,
+    promise: storedAnswerOf(task),
+    chainZone: '',
+    defaultZone: '',
+  };
+}
+
+/** @param {Partial<Task>} task @returns {Answer} */
+function storedAnswerOf({ in_order, done_within, only_latest }) {
+  if (in_order) return 'each';
+  if (!done_within) return 'none';
+  return only_latest ? 'latest' : 'unordered';
+}
+
+/** The zone of the form's times. It is the reader's while the task's is not known. @param {Values} values */
+export function zoneIn({ kind, timezone, chainZone, defaultZone }) {
+  const ofEmptyField = kind === 'repeating' ? defaultZone : '';
+  return knownZone(kind === 'after' ? chainZone : timezone.trim() || ofEmptyField) ?? readerZone();
+}
+
+// A time in the form is either a moment in Unix seconds, or what a clock shows: "2026-12-24T08:00". When the zone
+// changes, a stored or proposed moment stays the same moment, and a typed 08:00 stays 08:00.
+
+/** @param {string} time */
+const isWallTime = time => time.includes('T');
+
+/** For a datetime-local input. @param {Values} values @param {string} name */
+export function wallTimeIn(values, name) {
+  const time = values[name];
+  return !time || isWallTime(time) ? time : toWallTime(Number(time), zoneIn(values));
+}
+
+/** In Unix seconds; empty if the field is. @param {Values} values @param {string} name */
+export function momentIn(values, name) {
+  const time = values[name];
+  return isWallTime(time) ? String(fromWallTime(time, zoneIn(values))) : time;
+}
+
+/** With a date, a time and a zone, the task keeps its zone. @param {Values} values */
+function onceOf(values) {
+  if (!values.when) return { format: '', timezone: '' };
+  const wallTime = wallTimeIn(values, 'when');
+  const moment = momentIn(values, 'when');
+  const isInRepeatedHour = fromWallTime(wallTime, zoneIn(values)) < Number(moment);
+  if (isInRepeatedHour) return { format: moment, timezone: '' };
+  return { format: wallTime.replace('T', ' ').replace(/( \d\d:\d\d):00$/, '$1'), timezone: sentZoneOf(values) };
+}
+
+/** The API judges a zone that the browser does not know. @param {Values} values */
+const sentZoneOf = values => values.timezone.trim() || readerZone();
+
+/** The values with the type and the format that the API expects. @param {Values} values @returns {Values} */
+export const withFormat = values => ({
+  ...values,
+  type: values.kind === 'once' ? '2' : '1',
+  ...values.kind === 'once' && onceOf(values),
+  ...values.kind === 'after' && { format: `@after ${values.after.trim()} ${values.outcome}` },
+  ...values.kind === 'manual' && { format: '@manual' },
+});
+
+/** The answers that this schedule allows. @param {Values} values @returns {Answer[]} */
+export function answersFor(values) {
+  const task = withFormat(values);
+  if (applies('done_within', task)) return ['none', 'each', 'unordered', 'latest'];
+  const followsSuccess = values.kind === 'after' && ['', 'succeeds'].includes(values.outcome);
+
+  // An order that no longer fits is not dropped silently. It stays in sight, and the API says why it is refused.
+  const isInOrder = values.promise === 'each' && applies('in_order', task);
+  return followsSuccess || isInOrder ? ['none', 'each'] : ['none'];
+}
+
+/** @param {Values} values @returns {Answer} */
+export const answerIn = values => answersFor(values).find(answer => answer === values.promise) ?? 'none';
+
+/**
+ * The options that the answer stands for. They are never written into the form, so nothing is lost by trying an
+ * answer and going back. That is also why `values.in_order` still says how the task is stored.
+ * @param {Values} values
+ */
+function optionsOfAnswer(values) {
+  const answer = answerIn(values);
+  const isInOrder = answer === 'each';
+  const beginsOrder = isInOrder && values.in_order !== 'true';
+  return {
+    in_order: String(isInOrder),
+    only_latest: String(answer === 'latest'),
+    done_within: answer === 'none' ? '' : values.done_within,
+    needs: isInOrder ? values.needs : '',
+    ...beginsOrder && DropsNoRun,
+  };
+}
+
+/** @param {Values} values @returns {Values} */
+const fieldsOf = values => ({
+  ...withFormat(values),
+  ...optionsOfAnswer(values),
+  start_at: momentIn(values, 'start_at'),
+  end_at: momentIn(values, 'end_at'),
+});
+
+/**
+ * The body of createTask. A new follower gets the zone of its chain.
+ * @param {Values} values @param {Task} [template] @throws {import('./task-request.js').Unreadable}
+ */
+export const creationOf = (values, template) =>
+  requestOf({ ...fieldsOf(values), ...values.kind === 'after' && { timezone: values.chainZone } }, template);
+
+/**
+ * The body of updateTask.
+ * @param {Values} saved @param {Values} values @param {Task} task @throws {import('./task-request.js').Unreadable}
+ */
+export function updateOf(saved, values, task) {
+  const [before, after] = [saved, values].map(one => requestOf(fieldsOf(one), task));
+  const changes = changesOf(before, after);
+
+  // The form may show a time and a zone that are not stored like this, so neither is sent without the other.
+  const movesOnce = values.kind === 'once' && ('format' in changes || 'timezone' in changes);
+  return { task_id: task.task_id, ...changes, ...movesOnce && { format: after.format, timezone: after.timezone } };
+}
