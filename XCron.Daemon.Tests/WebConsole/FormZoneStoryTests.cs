@@ -39,6 +39,10 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
     {
         await Tab.GoToAsync("/new");
         await Tab.Page.GetByLabel("Once", new() { Exact = true }).CheckAsync();
+
+        // A year passes through 0002 while it is typed.
+        await Tab.Page.Locator("#when").FillAsync("0002-03-01T08:00");
+        await Expect(Tab.Page.Locator(".meaning time")).ToHaveCountAsync(0);
         await Tab.Page.Locator("#when").FillAsync("2090-03-01T08:00");
         await Tab.Page.Locator("#timezone").FillAsync(Tokyo);
         await Expect(Tab.Page.Locator(".meaning time")).ToContainTextAsync(["08:00", "07:00"]);

@@ -55,6 +55,9 @@ export function fromWallTime(wallTime, timeZone = zone()) {
   const asIfUtc = Date.parse(`${wallTime}Z`) / 1000;
   if (Number.isNaN(asIfUtc)) return NaN;
   const candidates = [asIfUtc - DaySeconds, asIfUtc + DaySeconds].map(near => asIfUtc - offsetAt(near, timeZone));
+
+  // While a year is typed it is 0002 or 0020, and no offset can be read for it.
+  if (candidates.some(Number.isNaN)) return NaN;
   return candidates.find(unix => unix + offsetAt(unix, timeZone) === asIfUtc) ?? candidates[0];
 }
 

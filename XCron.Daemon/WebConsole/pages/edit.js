@@ -63,7 +63,7 @@ class Editor {
   async load(template) {
     this.#queues.ask();
     await Promise.all([template && this.#fill(template).catch(sayFailure), this.schedule.load()]);
-    this.#isLoaded = !this.id || this.#stored !== undefined;
+    this.#isLoaded = true;
     redraw();
     await this.schedule.explain();
   }
@@ -142,8 +142,10 @@ class Editor {
 
   /** Nobody can type into the form before it is filled. */
   draw() {
+    if (!this.#isLoaded) return null;
+    if (this.id && !this.#stored) return h('h1', { class: 'nothing' }, words.notLoaded);
     const set = this.id && this.#stored?.set;
-    return this.#isLoaded && h('form', { class: 'beside edit', novalidate: true, onsubmit: this.#save },
+    return h('form', { class: 'beside edit', novalidate: true, onsubmit: this.#save },
       h('div', {},
         h('h1', {}, this.title),
         set && h('p', { class: 'warning' }, text.task.managed(set)),

@@ -106,7 +106,7 @@ function drawAnswers(form) {
   const attempts = attemptsIn(form.values);
   const isFollower = form.values.kind === 'after';
   const effects = {
-    none: words.givesUp(attempts) + (isFollower ? '' : words.unwatched),
+    none: (form.values.alert === 'true' ? words.alerted : '') + (isFollower ? '' : words.unwatched),
     each: attempts === 1 ? words.waitsForPerson : words.neverGivesUp,
     unordered: words.staysOutstanding,
     latest: words.isMadeUpFor,
@@ -118,7 +118,7 @@ function drawAnswers(form) {
     if (answer !== 'none' && !form.values.done_within) form.set('done_within', UsualDeadline);
   };
   return h('fieldset', { key: 'promise', class: 'answers' },
-    h('legend', { class: 'hidden' }, words.failure),
+    h('legend', {}, words.ifAllFail(attempts)),
     answersFor(form.values).map(answer => h('label', { key: answer },
       h('input', {
         type: 'radio', name: 'promise', checked: answer === answerIn(form.values), onchange: () => choose(answer),
