@@ -199,7 +199,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Expect(Tab.Page.Locator(".code pre")).ToContainTextAsync("\"only_latest\": true");
 
         await Tab.ClickAsync("Edit");
-        await Tab.FillAsync("Done within", "");
+        await Tab.Page.GetByLabel("Give up, and go on").CheckAsync();
         await Tab.ClickAsync("Save");
         await Expect(Tab.Page.Locator("dl")).Not.ToContainTextAsync("Done within");
         Assert.That((await DataAsync("queryTask?name=sync")).TryGetProperty("watched", out _), Is.False);
