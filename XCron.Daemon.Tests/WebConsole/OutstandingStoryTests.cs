@@ -187,9 +187,8 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.FillAsync("Schedule", "@yearly");
         await Tab.FillAsync("URL to call", Receiver.Url);
         await Tab.Page.Locator("#name").FillAsync("sync");
-        await Tab.Page.GetByText("Alert if it has not succeeded in time").ClickAsync();
+        await Tab.Page.GetByLabel("let a later success make up for it").CheckAsync();
         await Tab.FillAsync("Done within", "5h");
-        await Tab.Page.Locator("#only_latest").SelectOptionAsync("true");
         await Tab.ClickAsync("Create task");
         await Tab.ClickAsync("Edit");
         await Tab.FillAsync("Title", "Prices");
@@ -200,7 +199,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Expect(Tab.Page.Locator(".code pre")).ToContainTextAsync("\"only_latest\": true");
 
         await Tab.ClickAsync("Edit");
-        await Tab.FillAsync("Done within", "");
+        await Tab.Page.GetByLabel("Give up, and go on").CheckAsync();
         await Tab.ClickAsync("Save");
         await Expect(Tab.Page.Locator("dl")).Not.ToContainTextAsync("Done within");
         Assert.That((await DataAsync("queryTask?name=sync")).TryGetProperty("watched", out _), Is.False);
