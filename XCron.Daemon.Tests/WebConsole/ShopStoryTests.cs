@@ -110,7 +110,7 @@ internal sealed partial class ShopStoryTests
 
         await _tab.ClickAsync("Runs");
         await Find("#search").FillAsync("1001");
-        await Expect(Find("#all-runs li", "order/1001/")).ToContainTextAsync("deleted");
+        await Expect(Find("#all-runs tr", "order/1001/")).ToContainTextAsync("deleted");
     }
 
     [Test]
@@ -127,7 +127,7 @@ internal sealed partial class ShopStoryTests
     }
 
     [TestCase("/", "#problems")]
-    [TestCase("/runs", "#all-runs li")]
+    [TestCase("/runs", "#all-runs tbody tr")]
     [TestCase("/calendar", "#upcoming")]
     [TestCase("/services", "#services")]
     [TestCase("/tasks/settlement/paypal", "#attention")]

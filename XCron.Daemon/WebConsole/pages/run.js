@@ -1,41 +1,70 @@
 // A run: what was sent, what each attempt got back, and what its worker wrote. Alerts link here.
 
-import { may, Question } from '../core/api.js';
-import { h } from '../core/elements.js';
-import { dateAndClock, exact, inZone, text, textOf, time } from '../core/language.js';
+import { ApiError, may, Question } from '../core/api.js';
+import { h, loadStyles } from '../core/elements.js';
+import { dateAndClock, text, textOf, time } from '../core/language.js';
 import { cancel } from '../parts/actions.js';
+import { drawAttempts } from '../parts/attempts.js';
 import { drawCode } from '../parts/curl.js';
-import { PastRuns } from '../parts/history.js';
+import { isAct, PastRuns } from '../parts/history.js';
 import { retry, runAgain } from '../parts/on-demand.js';
-import { drawOwnBody, drawWorker } from '../parts/run-list.js';
-import {
-  drawLength, drawNextAttempt, drawProgress, drawStatus, errorOf, linkTo, nameOf, needsRepair, statusOf,
-} from '../parts/runs.js';
+import { drawOwnBody } from '../parts/run-list.js';
+import { drawNextAttempt, drawStatus, linkTo, nameOf, needsRepair, statusOf } from '../parts/runs.js';
+import { headersOf, sendsOwnTrace, traceIdOf } from '../parts/sent-headers.js';
+import { lineTo } from '../parts/steps.js';
 import { words } from '../texts/run.js';
+
+const Repeating = 1;
+const MaxSteps = 100;
+
+await loadStyles(new URL('run.css', import.meta.url));
+
+/** A task with the zone of its chain, which is looked up once. @extends {Question<'queryTask'>} */
+class ZonedTask extends Question {
+  /** @type {string | undefined} */
+  zone;
+
+  /** @type {string | undefined} */
+  #predecessor;
+
+  /** @override @param {Record<string, any>} parameters */
+  async *answers(parameters) {
+    for await (const task of super.answers(parameters)) {
+      const isLookedUp = task.predecessor && task.predecessor === this.#predecessor;
+      if (!isLookedUp) this.zone = await zoneOfChain(task);
+      this.#predecessor = task.predecessor;
+      yield task;
+    }
+  }
+}
+
+/** Nothing if the first step is gone, or if the key may not read it. @param {Task} task */
+async function zoneOfChain(task) {
+  try {
+    const [first] = await lineTo(task, MaxSteps);
+    return first.type === Repeating && !first.predecessor ? first.timezone : undefined;
+  } catch (failure) {
+    if (failure instanceof ApiError) return undefined;
+    throw failure;
+  }
+}
 
 /** @param {string} id @returns {import('../core/router.js').Page} */
 export function open(id) {
   const runs = new Question('listRuns');
-  const task = new Question('queryTask');
+  const task = new ZonedTask('queryTask');
   const task_id = id.split('-')[0];
   const past = new PastRuns();
+  const isForgotten = () => runs.data?.runs.length === 0;
+  const runOf = () => runs.data?.runs[0] ?? runInHistory(past.data?.runs ?? []);
   const refresh = async () => {
     await Promise.all([runs.refresh({ run_id: id }), task.refresh({ task_id })]);
-    if (runs.data?.runs.length === 0) await past.refresh({ run_id: id });
-  };
-
-  /** @param {Task} known @param {Run} run */
-  const drawButton = (known, run) => {
-    /** @param {(task: Task, run: Run) => Promise<unknown>} action @param {string} label */
-    const button = (action, label, kind = '') =>
-      h('button', { key: label, class: kind, onclick: () => action(known, run).then(refresh) }, label);
-    if (!run.end_time) return button(cancel, run.status === 'cancelled' ? text.job.free : text.job.cancel);
-    if (needsRepair(run)) return button(retry, text.action.retry, 'primary');
-    return run.status === 'ok' && may.write && button(runAgain, text.action.again);
+    if (isForgotten()) await past.refresh({ run_id: id });
   };
 
   return {
-    title: () => runs.data?.runs[0] ? nameOf(runs.data.runs[0]) : id,
+    title: () => nameOf(runOf() ?? { name: id }),
+    zone: () => task.zone,
     refresh,
 
     // The reports of workers are no events.
@@ -44,53 +73,57 @@ export function open(id) {
     },
 
     draw() {
-      const [run, known] = [runs.data?.runs[0], task.error ? null : task.data];
-      if (!runs.isAnswered || !task.isAnswered) return [];
+      if (!runs.isAnswered || !task.isAnswered || isForgotten() && !past.isAnswered) return [];
+      const run = runOf();
+      const known = task.error ? null : task.data;
       const changes = h('a', { class: 'link', href: `/changes?task_id=${task_id}` }, text.changes.ofIt);
+      const found = isForgotten() && past.drawFound();
+      if (!run && found) return [h('header', { class: 'title' }, h('h1', {}, id)), found];
       if (!run) {
-        const found = past.drawFound();
-        if (found) return [h('header', { class: 'title' }, h('h1', {}, id)), found];
         return h('div', { class: 'nothing' },
           h('h1', {}, id), h('p', {}, runs.error || words.unknown), known ? linkTo(known) : !runs.error && changes);
       }
-      const isRepaired = run.status === 'failed' && run.repair === 'none' && !run.dismissed && !run.own_body;
+      const canAct = may.operate && known && !isForgotten();
       return [
         h('header', { class: 'title' },
-          h('div', {},
-            h('h1', {}, known ? linkTo(run, run.scheduled_time) : nameOf(run)),
-            h('p', {}, drawStatus(statusOf(run)), ' · ', words.scheduled,
-              time(run.scheduled_time, inZone(known?.timezone ?? known?.next_repair?.timezone, dateAndClock)),
-              drawNextAttempt(run)),
-            h('p', { class: 'quiet' }, known ? isRepaired && words.needsNothing : [words.taskGone, changes])),
-          may.operate && known && h('div', { class: 'buttons' }, drawButton(known, run))),
+          drawHeading(run, known, changes), canAct && h('div', { class: 'buttons' }, drawButton(known, run, refresh))),
         h('div', { id: 'run', class: 'beside' },
-          h('div', {},
-            run.work && run.status !== 'ok'
-              && h('p', {}, textOf(text.work, run.work), run.work_detail && ` ${run.work_detail}`),
-            [run, ...run.earlier_attempts ?? []].map(drawAttempt),
-            Number(run.attempt) > 1 + (run.earlier_attempts?.length ?? 0) && h('p', { class: 'quiet' }, words.others)),
-          h('aside', {},
-            drawCode(words.id, id),
-            drawRequest(run, known))),
+          h('div', {}, drawWork(run), drawAttempts(run), found),
+          h('aside', {}, drawCode(words.id, id), drawRequest(run, known), drawHeaders(run, known))),
       ];
     },
   };
 }
 
-/** The log stands before the response, because it has the cause. @param {OwnRun} attempt */
-const drawAttempt = attempt => h('section', { key: `attempt ${attempt.attempt}`, class: 'job' },
-  h('header', {},
-    h('h2', {}, words.attempt(attempt.attempt ?? 0)),
-    h('small', {}, time(attempt.start_time, dateAndClock), attempt.end_time && [' · ', drawLength(attempt)])),
-  drawProgress(attempt),
-  attempt.error ? h('p', { class: 'error' }, errorOf(attempt))
-    : attempt.http_status && h('p', {}, `HTTP ${attempt.http_status}`),
-  attempt.message && attempt.message !== attempt.answer && h('p', {}, attempt.message),
-  attempt.warning && h('p', { class: 'error' }, attempt.warning),
-  attempt.log && [h('h3', {}, text.runs.log), h('pre', { class: 'lines-kept', tabindex: 0 }, attempt.log)],
-  attempt.answer && [h('h3', {}, words.response), h('pre', { tabindex: 0 }, attempt.answer)],
-  drawWorker(attempt),
-  attempt.node && h('small', {}, words.sentBy(attempt.node), attempt.address && ` → ${attempt.address}`));
+/** The history has the last attempt of a run that the node has forgotten. @param {PastRun[]} rows Newest first. */
+function runInHistory(rows) {
+  const row = rows.find(one => !isAct(one));
+  return row && /** @type {Run} */ ({ ...row, dismissed: rows[0].status === 'dismissed' });
+}
+
+/** @param {Run} run @param {Task | null} task @param {import('../core/elements.js').Content} changes A link. */
+function drawHeading(run, task, changes) {
+  const isRepaired = run.status === 'failed' && run.repair === 'none' && !run.dismissed && !run.own_body;
+  return h('div', {},
+    h('h1', {}, task ? linkTo(run, run.scheduled_time) : nameOf(run)),
+    h('p', {},
+      drawStatus(statusOf(run)), ' · ', words.scheduled, time(run.scheduled_time, dateAndClock), drawNextAttempt(run)),
+    h('p', { class: 'quiet' }, task ? isRepaired && words.needsNothing : [words.taskGone, changes]));
+}
+
+/** @param {Task} task @param {Run} run @param {() => Promise<void>} refresh */
+function drawButton(task, run, refresh) {
+  /** @param {(task: Task, run: Run) => Promise<unknown>} action @param {string} label */
+  const button = (action, label, kind = '') =>
+    h('button', { key: label, class: kind, onclick: () => action(task, run).then(refresh) }, label);
+  if (!run.end_time) return button(cancel, run.status === 'cancelled' ? text.job.free : text.job.cancel);
+  if (needsRepair(run)) return button(retry, text.action.retry, 'primary');
+  return run.status === 'ok' && may.write && button(runAgain, text.action.again);
+}
+
+/** @param {Run} run */
+const drawWork = ({ work, work_detail, status }) =>
+  work && status !== 'ok' && h('p', {}, textOf(text.work, work), work_detail && ` ${work_detail}`);
 
 /** xcron keeps no copy of a request. @param {Run} run @param {Task | null} task */
 function drawRequest(run, task) {
@@ -98,8 +131,15 @@ function drawRequest(run, task) {
   return h('section', { class: 'request' },
     h('h2', {}, words.request),
     h('p', {}, run.url ? `${task?.callback.method ?? ''} ${run.url}` : text.runs.earlierUrl),
-    h('p', { class: 'quiet' }, words.scheduled, exact(Number(run.scheduled_time), task?.timezone)),
     drawOwnBody(run),
     body && [h('pre', { tabindex: 0 }, body), h('small', {}, words.bodyToday)],
     run.after_run_id && h('p', {}, h('a', { class: 'link', href: `/runs/${run.after_run_id}` }, words.before)));
 }
+
+/** A run without an attempt has sent nothing. @param {Run} run @param {Task | null} task */
+const drawHeaders = (run, task) => Number(run.attempt) > 0 && run.start_time && run.run_id && [
+  h('section', { id: 'headers', class: 'headers' },
+    drawCode(words.headers, headersOf(run)), h('small', {}, words.aboutHeaders)),
+  sendsOwnTrace(task) && h('section', { id: 'trace', class: 'headers' },
+    drawCode(words.trace, traceIdOf(run.run_id)), h('small', {}, words.aboutTrace)),
+];

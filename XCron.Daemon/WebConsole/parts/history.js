@@ -103,26 +103,42 @@ export class PastRuns extends Question {
   }
 }
 
+/** Whether a row is about what a person did, and not about a run. @param {PastRun | Run} row */
+export const isAct = row => row.status === 'deleted' || row.status === 'dismissed';
+
+/** @param {PastRun | Run} row */
+export const timeOfRow = row => isAct(row) ? row.end_time : row.scheduled_time;
+
+/** @param {PastRun | Run} row */
+export const drawRowStatus = row =>
+  row.status === 'deleted' ? h('span', { class: 'status' }, words.statuses.deleted) : drawStatus(statusOf(row));
+
+/**
+ * What came of a run, and who had a hand in it.
+ * @param {PastRun & Run} run @param {import('./run-list.js').Format} format
+ * @param {import('../core/elements.js').Content} [more] A further fact.
+ */
+export const drawFacts = (run, format, more) => [
+  isAct(run) && [words.scheduled, time(run.scheduled_time, format), run.dismissed_until && ` ${words.earlierToo}`],
+  drawMissed(run, format),
+  run.error ? h('span', { class: run.status === 'failed' && 'error' }, errorOf(run))
+    : run.message ?? (run.http_status && `HTTP ${run.http_status}`),
+  (run.by || run.user) && [changeWords.by(whoOf(run.by, run.user)), drawNote(run.note)],
+  more,
+].filter(Boolean).map((fact, place) => [place > 0 && ' · ', fact]);
+
 /**
  * @param {PastRun | Run} row @param {boolean} showsTask @param {import('./run-list.js').Format} [format]
  */
 export function drawRow(row, showsTask, format = dateAndClock) {
   const run = /** @type {PastRun & Run} */ (row);
-  const isAct = run.status === 'deleted' || run.status === 'dismissed';
-  const facts = [
-    isAct && [words.scheduled, time(run.scheduled_time, format), run.dismissed_until && ` ${words.earlierToo}`],
-    drawMissed(run, format),
-    run.error ? h('span', { class: run.status === 'failed' && 'error' }, errorOf(run))
-      : run.message ?? run.http_status,
-    (run.by || run.user) && [changeWords.by(whoOf(run.by, run.user)), drawNote(run.note)],
-  ].filter(Boolean);
-  const when = time(isAct ? run.end_time : run.scheduled_time, format);
+  const when = time(timeOfRow(run), format);
   return h('li', { key: keyOf(run) },
     showsTask && run.run_id ? h('a', { class: 'link', href: `/runs/${run.run_id}` }, when) : when,
-    run.status === 'deleted' ? h('span', { class: 'status' }, words.statuses.deleted) : drawStatus(statusOf(run)),
+    drawRowStatus(run),
     h('span', { class: 'result quiet' },
       showsTask && h('a', { class: 'name mark', href: `/tasks/${run.task_id}` }, uniqueNameOf(run)),
-      facts.map((fact, place) => [place > 0 && ' · ', fact])),
+      drawFacts(run, format)),
     h('span', { class: 'quiet wide-only' }, run.attempt > 1 && text.task.attempt(run.attempt)),
-    h('span', { class: 'quiet wide-only' }, !isAct && drawLength(run)));
+    h('span', { class: 'quiet wide-only' }, !isAct(run) && drawLength(run)));
 }

@@ -2,11 +2,11 @@
 
 import { ApiError, get, may, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text, textOf } from '../core/language.js';
+import { dateAndClock, exact, number, text, textOf } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { zone } from '../core/zones.js';
 import { words } from '../texts/repairs.js';
-import { attempt, chunks, firstOf, startsFollowers, timeOf, unedited, workOf, zoneOf } from './actions.js';
+import { attempt, chunks, firstOf, startsFollowers, unedited, workOf } from './actions.js';
 import { runAt } from './run-list.js';
 import { nameOf, needsRepair } from './runs.js';
 
@@ -54,7 +54,7 @@ export async function retry(task, wanted) {
     : [words.retryTitle, text.action.retry];
   const { choice } = await askFirst({
     title: title(nameOf(task)),
-    loss: (wasSent ? words.retry : words.start)(timeOf(task, plan.scheduled_time))
+    loss: (wasSent ? words.retry : words.start)(exact(Number(plan.scheduled_time)))
       + (missed > 1 ? words.onlyFirst(number(missed)) : '') + (run.url_changed ? words.newUrl : '')
       + effectOf(task, run),
     lines: workOf(run),
@@ -71,7 +71,7 @@ export async function retry(task, wanted) {
 export async function runAgain(task, run) {
   const isWanted = await confirmLoss({
     title: words.againTitle(nameOf(task)),
-    loss: words.start(timeOf(task, run.scheduled_time)) + effectOf(task, run),
+    loss: words.start(exact(Number(run.scheduled_time))) + effectOf(task, run),
     lines: [...workOf(run), ...run.dismissed ? [words.dismissed] : []],
     warning: run.status === 'ok' ? words.succeeded : words.twice,
     action: text.action.again,
@@ -157,13 +157,12 @@ const isLeftOut = ({ in_doubt, type, caution }, task) =>
 
 /** The times, under what their service may have done. @param {Run[]} runs @param {Known} [task] */
 function linesOf(runs, task) {
-  const timeZone = task && zoneOf(task) || zone();
   const groups = Map.groupBy(runs, run => isLeftOut(run, task) ? words.held
     : textOf(text.work, run.work ?? (run.status === 'skipped' ? 'not_started' : 'unknown')));
   return [...groups].flatMap(([heading, some]) => [
     h('strong', {}, heading),
     ...some.slice(0, MaxLines).map(run => [
-      !task && nameOf(run), dateAndClock(Number(run.scheduled_time), timeZone), task && timeZone, run.work_detail,
+      !task && nameOf(run), dateAndClock(Number(run.scheduled_time)), zone(), run.work_detail,
     ].filter(Boolean).join(' · ')),
     ...some.length > MaxLines ? [text.others(number(some.length - MaxLines))] : [],
   ]);

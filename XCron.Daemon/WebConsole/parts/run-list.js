@@ -172,24 +172,30 @@ export function drawRuns(id, all, { drawButton, chosen, format, area, changes = 
   ]), drawChangesAfter(0));
 }
 
-/** A run and its earlier attempts. Those in a row that failed alike on one worker are one line. @param {Run} run */
-function fold(run) {
-  /** @type {Folded[]} */
-  const lines = [{ ...run }];
+/**
+ * A run and its earlier attempts, newest first. Those in a row that failed alike on one worker are one group.
+ * @param {Run} run @param {(earlier: OwnRun, latest: OwnRun) => boolean} [mayJoin] A further condition.
+ */
+export function groupAttempts(run, mayJoin = () => true) {
+  /** @type {OwnRun[][]} */
+  const groups = [[run]];
   for (const earlier of run.earlier_attempts ?? []) {
-    const last = lines[lines.length - 1];
+    const group = groups[groups.length - 1];
+    const [latest] = group;
 
     // A task keeps the response only of its latest run.
-    const isAlike = failureOf(earlier) === failureOf({ answer: earlier.answer, ...last })
-      && (earlier.worker ?? last.worker) === last.worker;
-    if (isAlike && earlier.attempt === Number(last.firstAttempt ?? last.attempt) - 1) {
-      last.firstAttempt = earlier.attempt;
-    } else {
-      lines.push(/** @type {Folded} */ ({ ...earlier }));
-    }
+    const isAlike = failureOf(earlier) === failureOf({ answer: earlier.answer, ...latest })
+      && (earlier.worker ?? latest.worker) === latest.worker;
+    const isNext = earlier.attempt === Number(latest.attempt) - group.length;
+    if (isAlike && isNext && mayJoin(earlier, latest)) group.push(earlier);
+    else groups.push([earlier]);
   }
-  return lines.slice(0, MaxLinesOfRun);
+  return groups;
 }
+
+/** One line for each group of attempts. @param {Run} run */
+const fold = run => groupAttempts(run).slice(0, MaxLinesOfRun).map(([latest, ...earlier]) =>
+  /** @type {Folded} */ ({ ...latest, firstAttempt: earlier.at(-1)?.attempt }));
 
 /** How long each run took, the newest on the right. The line at the top is the longest time. @param {Run[]} all */
 export function drawDurations(all) {
