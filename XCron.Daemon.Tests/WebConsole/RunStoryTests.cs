@@ -105,6 +105,25 @@ internal sealed class RunStoryTests() : StoryFixture(HttpStatusCode.OK)
     }
 
     [Test]
+    public async Task An_attempt_that_is_under_way_is_not_shown_as_failed()
+    {
+        using var mayAnswer = new ManualResetEventSlim();
+        Receiver.Answer = call => call.Headers["X-Xcron-Attempt"] == "2" && mayAnswer.Wait(Eventually.Limit)
+            ? HttpStatusCode.OK
+            : HttpStatusCode.InternalServerError;
+        await CreateAsync("night", Yearly + """, "retry":{"min_backoff":0.1, "max_backoff":0.1}""");
+        await PostAsync("runTask", """{"name":"night"}""");
+        var first = (await Receiver.WaitForAsync(1)).First();
+        var results = Tab.Page.Locator("#run .job p");
+
+        await Tab.GoToAsync($"/runs/{first.RunId}");
+        await Expect(results).ToHaveTextAsync(["No response yet.", "HTTP 500"]);
+        mayAnswer.Set();
+
+        await Expect(results).ToHaveTextAsync(["HTTP 200", "HTTP 500"]);
+    }
+
+    [Test]
     public async Task The_run_of_a_follower_has_the_zone_of_its_chain()
     {
         await CreateAsync("first", Yearly);
@@ -153,7 +172,8 @@ internal sealed class RunStoryTests() : StoryFixture(HttpStatusCode.OK)
     private Task CreateAsync(string name, string fields) => PostAsync(
         "createTask",
         $$"""
-        {"name":"{{name}}", {{fields}}, "callback": {"url":"{{Receiver.Url}}", "headers": {"X-Key":"hunter2"} } }
+        {"name":"{{name}}", {{fields}},
+         "callback": {"url":"{{Receiver.Url}}", "timeout":120, "headers": {"X-Key":"hunter2"} } }
         """);
 
     private async Task PostAsync(string call, string json)

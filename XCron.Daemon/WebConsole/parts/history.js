@@ -113,6 +113,10 @@ export const timeOfRow = row => isAct(row) ? row.end_time : row.scheduled_time;
 export const drawRowStatus = row =>
   row.status === 'deleted' ? h('span', { class: 'status' }, words.statuses.deleted) : drawStatus(statusOf(row));
 
+/** Beside an outcome, a bare "by" would seem to name its cause. @param {PastRun} run */
+const byWhom = ({ status, by, user }) =>
+  (status === 'ok' || status === 'failed' ? words.startedBy : changeWords.by)(whoOf(by, user));
+
 /**
  * What came of a run, and who had a hand in it.
  * @param {PastRun & Run} run @param {import('./run-list.js').Format} format
@@ -123,7 +127,7 @@ export const drawFacts = (run, format, more) => [
   drawMissed(run, format),
   run.error ? h('span', { class: run.status === 'failed' && 'error' }, errorOf(run))
     : run.message ?? (run.http_status && `HTTP ${run.http_status}`),
-  (run.by || run.user) && [changeWords.by(whoOf(run.by, run.user)), drawNote(run.note)],
+  (run.by || run.user) && [byWhom(run), drawNote(run.note)],
   more,
 ].filter(Boolean).map((fact, place) => [place > 0 && ' · ', fact]);
 

@@ -20,7 +20,7 @@ const english = {
   ended: 'ended ',
   noneFits: 'No matching runs.',
   noneInRange: 'No matching runs in this time.',
-  noneYet: 'No runs yet.',
+  noneYet: 'No runs. They appear here as soon as a task is due.',
   allTimes: 'Search all times',
 };
 
@@ -43,7 +43,7 @@ const chinese = {
   ended: '结束于 ',
   noneFits: '没有匹配的执行。',
   noneInRange: '这段时间内没有匹配的执行。',
-  noneYet: '还没有执行。',
+  noneYet: '没有执行。任务到期后，执行会显示在这里。',
   allTimes: '搜索全部时间',
 };
 
