@@ -218,6 +218,7 @@ internal sealed partial class GuessTests
     [TestCase("POST /xcron/createQueue", "POST /xcron/setQueue")]
     [TestCase("POST /xcron/cancelTask", "POST /xcron/deleteTask with the JSON fields task_id, name")]
     [TestCase("GET /xcron/dlq", "GET /xcron/listRuns?status=failed")]
+    [TestCase("POST /xcron/batchCreateTasks", "POST /xcron/createTasks with the JSON fields tasks")]
     [TestCase("GET /zzz", "paths under /xcron/ are createTask, ")]
     public async Task An_unknown_path_names_the_right_one(string request, string advice)
     {

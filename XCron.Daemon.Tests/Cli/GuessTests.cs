@@ -53,6 +53,10 @@ internal sealed class GuessTests
     [TestCase("queue purge mail", "xcron delete --queue NAME")]
     [TestCase("calendar add cn 2030-10-01", "| xcron calendar load NAME - --yes")]
     [TestCase("delete -f tasks.toml", "--set NAME")]
+    [TestCase("rename a b", "renamed_from")]
+    [TestCase("update a --name b", "renamed_from")]
+    [TestCase("wait a", "xcron run TASK --wait")]
+    [TestCase("apply tasks.toml --dry-run=client", "--dry-run takes no value")]
     [TestCase("retry --all-failed", "did you mean \"--failing\"?")]
     public async Task A_guess_is_refused_with_the_right_form(string line, string advice)
     {

@@ -54,6 +54,10 @@ internal static partial class CommandGuesses
         ("export", "use: xcron list --toml"),
         ("diff plan validate lint", "use: xcron apply FILE --dry-run"),
         ("failed failures errors dlq", "use: xcron list --failing"),
+        ("rename mv move", "give the task its new name and renamed_from in a file for \"xcron apply FILE\", "
+            + "or send its task_id and the new name to POST /xcron/updateTask"),
+        ("wait await", "\"xcron run TASK --wait\" and \"xcron retry TASK --wait\" wait for the run that they send. "
+            + "\"xcron watch TASK\" shows runs as they happen"),
         ("login auth", "put your key into XCRON_API_KEY, and check it with: xcron whoami"),
     ];
 

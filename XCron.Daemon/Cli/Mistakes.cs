@@ -98,12 +98,20 @@ internal static partial class Mistakes
         if (extra is null)
             return null;
         var advice = CommandGuesses.AdviceFor(parsed);
+        if (advice is null && SwitchBefore(parsed, extra) is { } bare)
+            return $"\"{extra}\" is one argument too many, and {bare} takes no value";
         if (command.Arguments.Count == 0)
             return Words.Join("; ", $"\"{HelpText.PathOf(command)}\" takes only options, not \"{extra}\"", advice);
         return advice is null
             ? $"\"{extra}\" is one argument too many. Put a value with spaces or * in quotes"
             : $"there is one argument too many; {advice}";
     }
+
+    /// <summary>The option just before a word that no option has taken, as in --dry-run=client.</summary>
+    private static string? SwitchBefore(ParseResult parsed, string word) =>
+        parsed.Tokens.TakeWhile(token => token.Value != word).LastOrDefault() is { Type: TokenType.Option } option
+            ? option.Value
+            : null;
 
     private static string RefuseCommand(ParseResult parsed, string word)
     {

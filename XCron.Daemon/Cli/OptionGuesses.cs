@@ -66,6 +66,7 @@ internal static partial class OptionGuesses
         {
             "--token" or "--key" or "--api-key" or "--apikey" or "--password" =>
                 "put the key into XCRON_API_KEY, or name its file with --key-file",
+            "--name" when command.Name == "update" => "to rename a task, use renamed_from in a file for xcron apply",
             "--format" when value != "json" && Has(command, "--schedule") => Name(command, "--schedule", option, value),
             "-o" or "--output" or "--format" => OfFormat(command, value),
             "-f" when Has(command, "FILE") => Name(command, "FILE", option, value),

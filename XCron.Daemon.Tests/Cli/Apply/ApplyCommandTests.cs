@@ -54,6 +54,19 @@ internal sealed class ApplyCommandTests : SharedNode
     }
 
     [Test]
+    public async Task A_file_without_a_set_changes_nothing_and_shows_its_other_errors_too()
+    {
+        var right = Toml("unset", "a").Replace("set = \"unset\"", "", StringComparison.Ordinal);
+
+        var onlySet = await Shell.RunAsync("apply", Save("unset.toml", right), "--yes");
+        var both = await Shell.RunAsync("apply", Save("unset.toml", right + "retries = 3"), "--yes");
+
+        Assert.That(onlySet.Errors, Does.Contain("such as set = \"shop\"").And.Contain("found 1 error"));
+        Assert.That(both.Errors, Does.Contain("write retry.max_attempts = 4").And.Contain("found 2 errors"));
+        Assert.That((await Shell.RunAsync("get", "unset/a")).Errors, Does.Contain("there is no task"));
+    }
+
+    [Test]
     public async Task The_plan_shows_what_changes_and_the_cluster_becomes_the_file()
     {
         var shell = Shell with { Variables = new() { ["TOKEN"] = "hunter2" } };

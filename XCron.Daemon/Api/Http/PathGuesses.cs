@@ -77,6 +77,7 @@ internal static partial class PathGuesses
 
         // In /tasks/7, the last part names one task. In /getTasks, the plural asks for all.
         var namesOne = NounOf(words[^1]) is null || !last.EndsWith('s');
+        var isBatch = words.Intersect(["batch", "bulk", "many"]).Any();
         verb ??= method switch
         {
             "POST" => "create",
@@ -87,6 +88,8 @@ internal static partial class PathGuesses
         var name = (verb, noun ?? "Task") switch
         {
             ("preview", _) => "previewSchedule",
+            ("create", "Task") when isBatch => "createTasks",
+            ("update" or "delete" or "pause" or "resume", "Task") when isBatch => "changeTasks",
             ("query", "Task") when !namesOne => "listTasks",
             ("query" or "list", "Peer") => "cluster",
             ("query" or "list", "Stats") => "stats",

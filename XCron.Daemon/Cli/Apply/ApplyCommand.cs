@@ -104,6 +104,7 @@ internal static class ApplyCommand
         if (!file.IsReadable)
             throw Refusal(cli, path, file.Errors);
         file.KeepOnly(ApplyRequest.Fields);
+        file.RequireSet();
         if (cli.Get(Prune))
             file["prune"] = "true";
         if (cli.Get(Adopt))

@@ -83,6 +83,16 @@ internal sealed partial class ApplyFile
         }
     }
 
+    /// <summary>Reports a missing set. The dry run gets a stand-in, so that the node checks the items too.</summary>
+    public void RequireSet()
+    {
+        if (this["set"] is not null)
+            return;
+        var form = _isJson ? "\"set\": \"shop\"" : "set = \"shop\"";
+        Errors.Add(new(0, $"field \"set\" is missing; write a name for these tasks at the top, such as {form}"));
+        this["set"] = FileValue.Quote("unnamed");
+    }
+
     public byte[] ToRequest() => Encoding.UTF8.GetBytes(
         $"{{{string.Join(',', _fields.Select(static field => $"{FileValue.Quote(field.Key)}:{field.Value}"))}}}");
 
