@@ -54,9 +54,10 @@ internal sealed partial class FamilyStoryTests() : StoryFixture(HttpStatusCode.I
 
         await PostAsync("deleteTask", """{"name":"pay/nightly"}""");
         await Tab.GoToAsync("/tasks/pay/nightly");
-        await Tab.Page.GetByText("Who changed or deleted it?").ClickAsync();
         await Expect(Find("#journal li > span")).ToHaveTextAsync(["deleted", "created"]);
 
+        await Tab.GoToAsync("/changes?name=pay/nightly");
+        await Expect(Find("#journal li > span")).ToHaveTextAsync(["deleted", "created"]);
         await Tab.FillAsync("The beginning of a name", "bank");
         await Expect(Find("#journal")).ToContainTextAsync("the bank asked");
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);

@@ -35,7 +35,8 @@ internal sealed class HistoryStoryTests() : StoryFixture(HttpStatusCode.OK)
         Tab.ExpectedError = "404";
         await Tab.GoToAsync("/tasks/order/1001");
         await Expect(rows).ToContainTextAsync("deleted");
-        await Tab.ClickAsync("Who changed or deleted it?");
+        await Expect(Tab.Page.Locator("#fate")).ToContainTextAsync("<b>paid</b>");
+        await Tab.GoToAsync("/changes?name=order/1001");
         await Expect(Tab.Page.Locator("h1")).ToHaveTextAsync("Changes");
         await Expect(rows).ToContainTextAsync("<b>paid</b>");
     }

@@ -2,9 +2,9 @@
 
 import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text } from '../core/language.js';
+import { dateAndClock, text } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { drawChange } from '../parts/changes.js';
+import { drawChange, drawSubject } from '../parts/changes.js';
 import { PastRuns } from '../parts/history.js';
 import { words } from '../texts/changes.js';
 
@@ -55,8 +55,8 @@ export function open() {
           value: wanted.prefix ?? wanted.name ?? wanted.task_id ?? '', oninput: search,
         })),
         journal.error ? h('p', { class: 'error', role: 'alert' }, journal.error) : [
-          journal.data?.changes.length === 0 && (!isOfTasks() || past.isEmpty)
-            && h('p', { class: 'nothing' }, words.nothing),
+          journal.data?.changes.length === 0 && (drawNoChanges(wanted)
+            ?? ((!isOfTasks() || past.isEmpty) && h('p', { class: 'nothing' }, words.nothing))),
           h('ol', { id: 'journal', class: 'runs' },
             changes.map(change => drawChange(change, dateAndClock, drawSubject(change)))),
           journal.data?.next_cursor && limit < MaxInOneCall
@@ -70,11 +70,10 @@ export function open() {
   };
 }
 
-/** @param {Change} change */
-function drawSubject({ kind, action, name, task_id, count, name_prefix }) {
-  if (count) return h('strong', {}, text.tasks.count(number(count)), name_prefix && ` ${name_prefix}…`);
-  if (kind !== 'task') return h('strong', {}, `${words.kinds[kind] ?? kind} ${name ?? ''}`);
-  return task_id && action !== 'delete'
-    ? h('a', { class: 'name', href: `/tasks/${task_id}` }, name ?? task_id)
-    : h('strong', {}, name ?? task_id);
+/** The page of a task also knows what the journal does not have. @param {Record<string, string>} wanted */
+function drawNoChanges({ task_id, name }) {
+  const task = task_id || name;
+  if (!task) return null;
+  return h('p', { class: 'quiet forgotten' }, words.noneOfTask, ' ',
+    h('a', { class: 'link', href: `/tasks/${encodeURIComponent(task)}` }, words.openTask));
 }

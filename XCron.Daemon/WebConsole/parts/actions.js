@@ -2,8 +2,9 @@
 // and whatever sends a callback says for which task, for which time, and how many.
 
 import { get, post } from '../core/api.js';
-import { dateAndClock, exact, now, number, text, textOf } from '../core/language.js';
+import { exact, now, number, text, textOf } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
+import { knownZone } from '../core/zones.js';
 import { isManual, nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
 
@@ -23,12 +24,8 @@ export const firstOf = (lines, count = lines.length) => count <= LinesShown ? li
 /** A follower gets its times from the first task of its chain, so its own zone means nothing. @param {Known} task */
 export const zoneOf = task => task.predecessor ? task.chainZone : task.timezone;
 
-/** In the reader's zone, and in the task's if that has another clock. @param {Known} task @param {string} unix */
-export function timeOf(task, unix) {
-  const timezone = zoneOf(task);
-  const there = dateAndClock(Number(unix), timezone);
-  return exact(Number(unix)) + (there === dateAndClock(Number(unix)) ? '' : text.send.there(there, timezone));
-}
+/** In the zone of the task, which it names. @param {Known} task @param {string} unix */
+export const timeOf = (task, unix) => exact(Number(unix), knownZone(zoneOf(task)));
 
 /** @param {Known} task @param {boolean} [hasOwnBody] Of the run. */
 export const startsFollowers = (task, hasOwnBody) => task.followers && (!hasOwnBody || isManual(task));
@@ -186,7 +183,7 @@ export async function cancel(task, { run_id, status, scheduled_time, accept_time
     ? { title: words.freeTitle(nameOf(task)), loss: words.freeLoss, action: words.free }
     : {
       title: words.cancelTitle(nameOf(task)),
-      loss: words.cancelLoss(exact(Number(scheduled_time)))
+      loss: words.cancelLoss(timeOf(task, scheduled_time))
         + (accept_time ? words.workerStops : words.notRecalled)
         + (startsFollowers(task, own_body) ? words.followers : ''),
       action: words.cancel,

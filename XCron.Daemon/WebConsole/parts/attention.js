@@ -40,23 +40,20 @@ export function openAttention(view) {
     /** The chosen time has a box of its own. @param {Task} task @param {Run[]} known Its runs, newest first. */
     find: (task, known) => runsOf(task, known, owedBy(task)).filter(run => !view.chosen || !covers(run, view.chosen)),
 
-    /**
-     * @param {Task} task @param {Run[]} runs Those of find().
-     * @param {import('./run-list.js').Format} [format] @param {string} [timeZone] That of the format.
-     */
-    draw(task, runs, format, timeZone) {
+    /** @param {Task} task @param {Run[]} runs Those of find(). */
+    draw(task, runs) {
       const root = isBehind(task) ? task.next_repair : undefined;
       const isListed = root?.task_id === task.task_id && runs.some(run => covers(run, root.scheduled_time));
       const owed = owedBy(task);
       const list = drawRuns('attention', runs.slice(0, rows), {
-        format, area: 'main', drawButton: run => h('div', { class: 'buttons' }, drawRemedies(task, run, view.after)),
+        area: 'main', drawButton: run => h('div', { class: 'buttons' }, drawRemedies(task, run, view.after)),
       });
       return [
         outstanding.error && h('p', { class: 'error' }, outstanding.error),
         drawProblems(holdStill('problems', root && !isListed ? [holdupOf(root, view.after)] : [], one => one.key)),
         list.children.length > 0 && h('section', { key: 'attention', class: 'attention' },
           h('header', {},
-            h('h2', {}, text.task.attention(number(runs.length)), timeZone && [' ', h('small', {}, timeZone)]),
+            h('h2', {}, text.task.attention(number(runs.length))),
             may.operate && Math.max(runs.length, owed.length) > 1 && h('div', { class: 'buttons' },
               !task.in_order && runs.some(needsRepair) && drawRetryAll(task, view),
               drawAction(view.after, text.action.dismissAll,

@@ -7,16 +7,24 @@ import { words } from '../texts/chain.js';
 import { retry } from './on-demand.js';
 import { runAt } from './run-list.js';
 import { drawLength, drawProgress, drawStatus, errorOf, needsRepair, nameOf, statusOf } from './runs.js';
-import { stepsAround } from './steps.js';
+import { lineTo, stepsAround } from './steps.js';
 
 /** Each step costs two calls with every refresh. */
 const MaxSteps = 30;
 
+/** How far back the first step is searched, for its zone. */
+const MaxStepsBack = 1000;
+
 /** Finds the steps around a task, and their runs. @extends {Question<'chain'>} */
 class Steps extends Question {
+  /** @type {Task | undefined} The first step of the chain, also if it is too far away to be shown. */
+  head;
+
   /** @override @param {Record<string, any>} parameters */
   async *answers({ id, chosen }) {
     const { steps, isCut } = await stepsAround(id, MaxSteps);
+    const isHeadShown = !steps[0].predecessor;
+    if (isHeadShown || !this.head) this.head = (await lineTo(steps[0], MaxStepsBack))[0];
     const ends = steps.filter((step, place) => place === 0 || step.task_id === id);
 
     /** @type {Answers['listRuns'][]} */
@@ -40,7 +48,7 @@ class Steps extends Question {
 /** @param {string} id The task whose page shows the chain. @param {import('../pages/task.js').View} view */
 export function openChain(id, view) {
   const steps = new Steps('chain', 800);
-  const timeZone = () => steps.data?.first.task.timezone;
+  const timeZone = () => steps.head?.timezone;
 
   /** The page stays at this time, so that the reader sees the chain go on. @param {Task} task @param {Run} run */
   const retryStep = (task, run) => {
@@ -86,15 +94,14 @@ export function openChain(id, view) {
 
     timeZone,
 
-    /** @param {string} [shownZone] By default the reader's. */
-    draw: shownZone => h('section', { key: 'chain', class: 'chain' },
+    draw: () => h('section', { key: 'chain', class: 'chain' },
       h('header', {},
         h('h2', {}, words.title),
         steps.data?.time && h('select', {
           'aria-label': words.time, onchange: (/** @type {any} */ event) => view.choose(event.target.value),
           value: steps.data.time,
         }, steps.data.times.map(value =>
-          h('option', { key: value, value }, dateAndClock(Number(value), shownZone))))),
+          h('option', { key: value, value }, dateAndClock(Number(value)))))),
       steps.error && h('p', { class: 'error' }, steps.error),
       steps.data && h('ol', {}, drawSteps(steps.data.first)),
       steps.data?.isCut && h('p', { class: 'quiet' }, words.cut)),

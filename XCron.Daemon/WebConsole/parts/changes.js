@@ -2,7 +2,7 @@
 
 import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { number, time } from '../core/language.js';
+import { number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/changes.js';
 import { isPeriod, period } from './task-request.js';
@@ -41,9 +41,9 @@ export function openChanges(id) {
   return {
     load,
 
-    /** For the list of runs, newest first. @param {import('./run-list.js').Format} [format] */
-    rows: format => holdStill('changes', question.data?.changes ?? [], change => JSON.stringify(change), 'runs')
-      .map(change => ({ time: Number(change.time), row: drawChange(change, format) })),
+    /** For the list of runs, newest first. */
+    rows: () => holdStill('changes', question.data?.changes ?? [], change => JSON.stringify(change), 'runs')
+      .map(change => ({ time: Number(change.time), row: drawChange(change) })),
 
     drawEnd: () => question.error ? h('p', { class: 'error' }, question.error)
       : question.data?.next_cursor && limit < MaxInOneCall
@@ -52,7 +52,7 @@ export function openChanges(id) {
 }
 
 /**
- * @param {Change} change @param {import('./run-list.js').Format} [format]
+ * @param {Change} change @param {(unix: number) => string} [format]
  * @param {import('../core/elements.js').Content} [subject] What was changed, in a list that has several.
  */
 export function drawChange(change, format, subject) {
@@ -60,7 +60,7 @@ export function drawChange(change, format, subject) {
   const facts = [
     subject,
     (by || user) && words.by(whoOf(by, user)),
-    !subject && count && words.among(number(count)),
+    !subject && Number(count) > 1 && words.among(number(Number(count))),
     scheduled_time && [words.scheduled, time(scheduled_time, format)],
     until && [action === 'pause' ? words.ends : words.until, time(until, format)],
   ].filter(Boolean);
@@ -71,6 +71,15 @@ export function drawChange(change, format, subject) {
       facts.map((fact, place) => [place > 0 && ' · ', fact]),
       drawNote(note),
       action === 'run' ? drawBody(change) : action !== 'create' && fields.map(field => drawField(field, change))));
+}
+
+/** What was changed. The beginning that the names of one task share is its whole name. @param {Change} change */
+export function drawSubject({ kind, task_id, count, name_prefix, name = count === 1 ? name_prefix : undefined }) {
+  if (kind !== 'task' && !count) return h('strong', {}, `${words.kinds[kind] ?? kind} ${name ?? ''}`);
+  const task = task_id ?? name;
+  if (task) return h('a', { class: 'name', href: `/tasks/${task}` }, name ?? task_id);
+  if (count === 1) return h('strong', {}, words.unnamed);
+  return h('strong', {}, text.tasks.count(number(Number(count))), name_prefix && ` ${name_prefix}…`);
 }
 
 /** The body that a run got in place of its task's. @param {Change} change */

@@ -6,7 +6,6 @@ import {
   clock, clockWithSeconds, date, dateAndClock, now, number, text, textOf, time,
 } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { zone } from '../core/zones.js';
 import { words } from '../texts/outstanding.js';
 import { workOf } from './actions.js';
 import { dismiss, retry, runAgain } from './on-demand.js';
@@ -45,10 +44,10 @@ export function openDays(view) {
       view.chosen && chosen[how]({ id, unix: view.chosen, isInOrder: in_order ? 1 : 0 }),
 
     /** @param {Task} task @param {Run[] | null} runs Its history, unless the grid shows that. @param {Run[]} owed */
-    draw: (task, runs, owed, timeZone = zone()) => [
+    draw: (task, runs, owed) => [
       view.chosen && chosen.error && h('p', { class: 'error' }, chosen.error),
-      task.watched && runs && drawStrip(timesOf(runs, owed), timeZone, view),
-      view.chosen && chosen.data && drawChosen(task, chosen.data, owed, timeZone, view),
+      task.watched && runs && drawStrip(timesOf(runs, owed), view),
+      view.chosen && chosen.data && drawChosen(task, chosen.data, owed, view),
     ],
   };
 }
@@ -67,8 +66,8 @@ function timesOf(runs, owed) {
   return all.flatMap((run, place) => isShown(place) ? { ...run, isBeforeGap: !isShown(place + 1) } : []);
 }
 
-/** @param {ReturnType<typeof timesOf>} all @param {string} timeZone @param {View} view */
-function drawStrip(all, timeZone, view) {
+/** @param {ReturnType<typeof timesOf>} all @param {View} view */
+function drawStrip(all, view) {
   const times = holdStill('days', all, run => run.scheduled_time, 'main');
   const { chosen } = view;
   const marked = chosen
@@ -79,30 +78,27 @@ function drawStrip(all, timeZone, view) {
     const unix = Number(run.scheduled_time);
     return h('button', {
       key: run.scheduled_time, class: run.cause ? 'outstanding' : statusOf(run), 'aria-pressed': String(run === marked),
-      title: dateAndClock(unix, timeZone), onclick: () => view.choose(run === marked ? null : run.scheduled_time),
-    }, (unix % 60 > 0 ? clockWithSeconds : clock)(unix, timeZone),
+      title: dateAndClock(unix), onclick: () => view.choose(run === marked ? null : run.scheduled_time),
+    }, (unix % 60 > 0 ? clockWithSeconds : clock)(unix),
     h('span', {}, run.cause && !run.end_time && !run.run_id ? words.outstanding
       : { ...text.state, ...text.outcome }[statusOf(run)],
       Number(run.missed) > 1 && ` ×${number(Number(run.missed))}`));
   };
 
   return times.length > 0 && h('section', { key: 'days' },
-    h('h2', {}, words.days, ' ', h('small', {}, timeZone)),
-    h('ol', { class: 'days' }, [...Map.groupBy(times, run => date(Number(run.scheduled_time), timeZone))]
+    h('h2', {}, words.days),
+    h('ol', { class: 'days' }, [...Map.groupBy(times, run => date(Number(run.scheduled_time)))]
       .map(([day, runs]) => h('li', { key: day }, h('small', {}, day),
         runs.map(run => [drawTime(run), run.isBeforeGap && h('span', { class: 'gap quiet' }, '…')])))));
 }
 
 /**
  * What became of one scheduled time, also if it has no run of its own.
- * @param {Task} task @param {Answers['runAt']} found @param {Run[]} owed
- * @param {string} timeZone @param {View} view
+ * @param {Task} task @param {Answers['runAt']} found @param {Run[]} owed @param {View} view
  */
-function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
+function drawChosen(task, { unix, run, isForgotten }, owed, view) {
   const debt = owed.findLast(run => covers(run, unix));
   const wanted = { ...run, scheduled_time: unix, missed: undefined };
-  const format = (/** @type {number} */ moment) => dateAndClock(moment, timeZone);
-  const [there, here] = [format(Number(unix)), dateAndClock(Number(unix))];
   const isComing = Number(unix) > now();
 
   /** @param {typeof retry} action @param {string} label */
@@ -122,15 +118,16 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
 
   return h('section', { key: 'chosen', class: 'job chosen' },
     h('header', {},
-      h('h2', {}, there, ' ', h('small', {}, timeZone, there !== here && ` · ${words.yours}${here}`)),
+      h('h2', {}, time(unix, dateAndClock)),
       h('button', { class: 'plain', 'aria-label': text.close, onclick: () => view.choose(null) }, '×')),
     debt ? h('p', { class: 'error' }, causeOf(debt), ' · ',
-      text.runs.outstandingSince, time(debt.outstanding_since, format))
+      text.runs.outstandingSince, time(debt.outstanding_since, dateAndClock))
       : run ? h('p', {}, drawStatus(statusOf(run)), run.error && [text.colon, errorOf(run)])
       : h('p', { class: 'quiet' }, isComing ? words.coming : isForgotten ? words.forgotten : words.noRun),
-    run?.waits_for && h('p', {}, words.waitsFor, run.waits_for.name, ' · ', time(run.waits_for.scheduled_time, format)),
+    run?.waits_for && h('p', {},
+      words.waitsFor, run.waits_for.name, ' · ', time(run.waits_for.scheduled_time, dateAndClock)),
     run && Number(run.missed) > 1
-      && h('p', { class: 'quiet' }, words.among, drawMissed(run, format)),
+      && h('p', { class: 'quiet' }, words.among, drawMissed(run, dateAndClock)),
     workOf(debt ? { work: debt.work } : run ?? {}).map(line => h('p', {}, line)),
     run?.message && h('p', { class: 'quiet' }, run.message),
     run && [drawOwnBody(run), drawWorker(run), run.answer && h('pre', { tabindex: 0 }, run.answer), drawLog(run, true)],

@@ -4,7 +4,7 @@ import { ApiError, get, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { clock, clockWithSeconds, dateAndClock, day, now, text } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { zone } from '../core/zones.js';
+import { toWallTime, zone } from '../core/zones.js';
 import { words as ofChain } from '../texts/chain.js';
 import { words } from '../texts/grid.js';
 import { covers } from './run-list.js';
@@ -82,9 +82,10 @@ export class Grid extends Question {
     if (!this.data || !own) return this.error && h('p', { class: 'error' }, this.error);
     if (clickedIn && clickedIn !== this) setTimeout(scrollToRun);
     const { rows, unknown, isCut } = this.data;
-    const timeZone = own.head.timezone ?? zone();
-    const all = columnsOf(rows, timeZone);
+    const all = columnsOf(rows);
     const columns = holdStill('grid', windowOf(all, task), column => column.unix);
+    const missing = unknown.length > 0 && words.unknown(unknown.join(', '));
+    if (columns.length === 0) return missing && h('p', { key: 'grid', id: 'grid', class: 'warning' }, missing);
 
     /** @type {Set<State>} */
     const used = new Set();
@@ -94,7 +95,7 @@ export class Grid extends Question {
       const state = unix && stateAt(row, unix, rows);
       if (!state) return null;
       used.add(state);
-      const label = `${nameOf(row.task)}, ${dateAndClock(Number(unix), timeZone)}: ${Names[state]}`;
+      const label = `${nameOf(row.task)}, ${dateAndClock(Number(unix))}: ${Names[state]}`;
       return h('a', {
         class: `cell ${state}`, href: `/tasks/${row.task.task_id}?at=${unix}`, title: label, 'aria-label': label,
         'aria-current': row === own && Number(view.chosen) === Number(unix) && 'time',
@@ -103,20 +104,18 @@ export class Grid extends Question {
     };
 
     return h('section', { key: 'grid', id: 'grid' },
-      h('h2', {}, words.title, ' ', h('small', {}, timeZone)),
+      h('h2', {}, words.title),
       this.error && h('p', { class: 'error' }, this.error),
-      columns.length > 0 && h('div', { class: 'scrolled' }, h('table', {},
-        h('thead', {}, h('tr', {}, h('th', {}, words.step), drawHeadings(columns, timeZone))),
+      h('div', { class: 'scrolled' }, h('table', {},
+        h('thead', {}, h('tr', {}, h('th', {}, words.step), drawHeadings(columns))),
         h('tbody', {}, rows.map(row => h('tr', { key: row.task.task_id, class: row === own && 'own' },
           h('th', { scope: 'row' },
             linkTo(row.task), row.head.task_id !== own.head.task_id && h('small', {}, words.needed)),
           columns.map(({ unix, times }) => h('td', { key: unix }, drawCell(row, times.get(row.head.task_id))))))))),
       h('ul', {}, [...used].sort().map(state =>
         h('li', {}, h('span', { class: `cell ${state}`, 'aria-hidden': 'true' }, Signs[state]), Names[state]))),
-      [
-        all.length > MaxColumns && words.maxColumns(MaxColumns), isCut && words.maxRows(MaxRows),
-        unknown.length > 0 && words.unknown(unknown.join(', ')),
-      ].map(line => line && h('small', {}, line)));
+      [all.length > MaxColumns && words.maxColumns(MaxColumns), isCut && words.maxRows(MaxRows), missing]
+        .map(line => line && h('small', {}, line)));
   }
 }
 
@@ -162,15 +161,12 @@ async function gapsOf(task, history, runs) {
     isPast(unix) && !days.has(dateOf(unix)) && !runs.some(run => covers(run, unix)) && days.add(dateOf(unix)));
 }
 
-/** Swedish dates are written as in ISO 8601. @param {string} [timeZone] */
-function datesIn(timeZone) {
-  const dates = new Intl.DateTimeFormat('sv', { timeZone });
-  return (/** @type {string} */ unix) => dates.format(Number(unix) * 1000);
-}
+/** @param {string} [timeZone] @returns {(unix: string) => string} "2026-12-17" */
+const datesIn = timeZone => unix => toWallTime(Number(unix), timeZone).slice(0, 10);
 
 /** Chains share the column of a day. A second time of one chain begins another. @param {GridRow[]} rows */
-function columnsOf(rows, timeZone = '') {
-  const dateOf = datesIn(timeZone);
+function columnsOf(rows) {
+  const dateOf = datesIn(zone());
   const times = rows.flatMap(({ head, runs, gaps }) => runs
     .flatMap(run => [run.scheduled_time, run.missed_until ?? []].flat()).concat(gaps)
     .map(unix => ({ unix, chain: head.task_id })));
@@ -196,13 +192,13 @@ function windowOf(all, task) {
   return all.slice(first, first + MaxColumns);
 }
 
-/** @param {Column[]} columns @param {string} timeZone */
-const drawHeadings = (columns, timeZone) => columns.map(({ date, unix }, place) => {
+/** @param {Column[]} columns */
+const drawHeadings = columns => columns.map(({ date, unix }, place) => {
   const [before, after] = [columns[place - 1]?.date, columns[place + 1]?.date];
   return h('th', { key: unix, scope: 'col', title: day(date) },
     (!after || before?.slice(0, 7) !== date.slice(0, 7)) && h('small', {}, day(date, { month: 'short' })),
     Number(date.slice(8)),
-    [before, after].includes(date) && h('small', {}, (+unix % 60 > 0 ? clockWithSeconds : clock)(+unix, timeZone)));
+    [before, after].includes(date) && h('small', {}, (+unix % 60 > 0 ? clockWithSeconds : clock)(+unix)));
 });
 
 /** @param {GridRow} row @param {string} unix @param {GridRow[]} rows @returns {State | undefined} */

@@ -3,10 +3,12 @@
 import { h } from '../core/elements.js';
 import { now, text } from '../core/language.js';
 import { askFirst } from '../core/notices.js';
-import { zone } from '../core/zones.js';
+import { fromWallTime, zone } from '../core/zones.js';
 import { words } from '../texts/changes.js';
 import { isPausedByRestore, named, pause } from './actions.js';
-import { moment } from './task-request.js';
+
+/** Without a limit, the field takes years of six digits. */
+const LastWallTime = '9999-12-31T23:59';
 
 /** @param {import('./actions.js').Known[]} tasks */
 export async function askAndPause(tasks) {
@@ -15,12 +17,12 @@ export async function askAndPause(tasks) {
   const isPast = () => Number(until) <= now();
 
   /** @param {any} event */
-  const setEnd = ({ target }) => { until = target.value ? moment.read(target.value) : undefined; };
+  const setEnd = ({ target }) => { until = target.value ? String(fromWallTime(target.value)) : undefined; };
   const { choice, note } = await askFirst(() => ({
     title: words.pauseTitle(named(tasks)),
     loss: words.othersSee + (tasks.some(isPausedByRestore) ? words.takenOver : ''),
     fields: h('label', { class: 'field' }, words.resumeAt(zone()),
-      h('input', { type: 'datetime-local', oninput: setEnd, 'aria-invalid': isPast() && 'true' }),
+      h('input', { type: 'datetime-local', max: LastWallTime, oninput: setEnd, 'aria-invalid': isPast() && 'true' }),
       isPast() && h('p', { class: 'error', role: 'alert' }, words.hasPassed)),
     isBlocked: isPast(),
     note: words.why,

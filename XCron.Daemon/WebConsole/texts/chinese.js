@@ -162,11 +162,10 @@ export const chinese = {
 
   remove: {
     title: what => `删除 ${what}？`,
-    loss: '它的调度和执行记录将会丢失。已经发出的回调无法撤回。',
+    loss: '不会再有新的执行，已经发出的回调无法撤回。过去的执行在保留期内（默认 30 天）仍在历史记录中，但不含响应和日志。',
   },
 
   send: {
-    there: (time, zone) => `，即 ${zone} 的 ${time}`,
     makeUp: '立即发送',
     followers: '任务链的后续步骤会照常接着执行。',
     testTitle: '发送测试？',
@@ -240,8 +239,9 @@ export const chinese = {
   },
 
   task: {
-    next: '下次执行：',
-    due: '到期于 ',
+    lastRun: '上次执行',
+    none: '暂无',
+    due: '到期于',
     runs: '执行记录',
     attention: count => `${count} 次执行需要处理`,
     backfill: (done, total) => `补跑进度：${done} / ${total}`,

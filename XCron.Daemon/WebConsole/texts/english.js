@@ -167,11 +167,11 @@ export const english = {
 
   remove: {
     title: (what = '') => `Delete ${what}?`,
-    loss: 'This deletes the schedule and the history of runs. Callbacks that were already sent are not recalled.',
+    loss: 'No further runs start, and callbacks that were already sent are not recalled. '
+      + 'Past runs stay in the history for as long as it is kept, by default 30 days, without responses and logs.',
   },
 
   send: {
-    there: (time = '', zone = '') => `, which is ${time} in ${zone}`,
     makeUp: 'Run it now',
     followers: ' The next steps of its chain follow as usual.',
     testTitle: 'Send a test?',
@@ -248,8 +248,9 @@ export const english = {
   },
 
   task: {
-    next: 'Next ',
-    due: 'Due since ',
+    lastRun: 'Last run',
+    none: 'None yet',
+    due: 'Due since',
     runs: 'Runs',
     attention: (count = '') => count === '1' ? '1 run needs attention' : `${count} runs need attention`,
     backfill: (done = '', total = '') => `Backfill: ${done} of ${total}`,
