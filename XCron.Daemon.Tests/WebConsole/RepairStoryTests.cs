@@ -64,7 +64,9 @@ internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalS
         Receiver.Answer = static _ => HttpStatusCode.OK;
         await Server.PostAsync(
             "/xcron/createTask",
-            $$"""{"type":1,"name":"report","format":"0 1 29 2 *","callback":{"url":"{{Receiver.Url}}"} }""");
+            $$"""
+            {"type":1,"name":"report","format":"0 1 29 2 *","timezone":"UTC","callback":{"url":"{{Receiver.Url}}"} }
+            """);
         await Tab.GoToAsync("/tasks/report");
 
         await Tab.ClickAsync("Run a range…");
@@ -83,7 +85,7 @@ internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalS
 
         var task = (await Server.GetAsync("/xcron/queryTask?name=report")).GetProperty("data");
         Assert.That(
-            $"{task.GetProperty("paused_until")} {task.GetProperty("pause_note")}", Is.EqualTo("4102444800 audit"));
+            $"{task.GetProperty("paused_until")} {task.GetProperty("pause_note")}", Is.EqualTo("4102473600 audit"));
     }
 
     [Test]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
+using XCron.Daemon.Tests.EndToEnd;
 using static Microsoft.Playwright.Assertions;
 
 namespace XCron.Daemon.Tests.WebConsole;
@@ -115,7 +116,7 @@ internal sealed partial class TaskPageStoryTests() : StoryFixture(HttpStatusCode
     [Test]
     public async Task A_node_without_a_history_says_why_it_knows_nothing()
     {
-        await using var daemons = new EndToEnd.DaemonGroup();
+        await using var daemons = new DaemonGroup();
         var node = await daemons.StartOneAsync(prepare: static node => node.Environment["XCRON_HISTORY__KEEP"] = "0");
         await using var tab = await Browser.OpenAsync(node.HttpAddress);
         tab.ExpectedError = "404";

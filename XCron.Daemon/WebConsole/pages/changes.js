@@ -74,6 +74,6 @@ export function open() {
 function drawNoChanges({ task_id, name }) {
   const task = task_id || name;
   if (!task) return null;
-  return h('p', { class: 'quiet forgotten' }, words.noneOfTask, ' ',
-    h('a', { class: 'link', href: `/tasks/${encodeURIComponent(task)}` }, words.openTask));
+  return h('div', { class: 'toolbar' }, h('p', {}, words.noneOfTask),
+    h('a', { class: 'button', href: `/tasks/${encodeURIComponent(task)}` }, words.openTask));
 }

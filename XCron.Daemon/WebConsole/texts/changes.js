@@ -86,7 +86,7 @@ const chinese = {
   scope: '谁改动了周期任务、队列、日历和节点',
   search: '名称的开头',
   nothing: '没有匹配的变更。',
-  noneOfTask: '变更日志中没有这个任务的变更。它不记录一次性任务。',
+  noneOfTask: '变更记录中没有这个任务的变更。它不记录一次性任务。',
   openTask: '查看 xcron 关于它的记录',
   unnamed: '一个没有名称的任务',
   older: '可能还有更早的变更没有列出。',
