@@ -178,9 +178,9 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.SeesAsync("HTTP 504");
         await _page.SeesAsync("HTTP 502");
         await _page.Page.GetByText("Send a skipped run").ClickAsync();
-        await _page.FillAsync("Send a skipped run", "2025-01-01T08:00");
+        await _page.FillAsync("Send a skipped run", "2025-01-01T00:00");
         await _page.Page.Locator("details:not(.menu) button").ClickAsync();
-        await _page.ConfirmAsync("1 January 2025 at 08:00");
+        await _page.ConfirmAsync("1 January 2025 at 00:00");
         await Expect(_page.Page.Locator("#attention li.failed", new() { HasText = "1 Jan 2025" })).ToBeVisibleAsync();
         target.Answer = static _ => HttpStatusCode.OK;
         await _page.ClickAsync("Runs");

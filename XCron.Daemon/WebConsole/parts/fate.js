@@ -12,7 +12,7 @@ const ChangesSearched = 500;
 const MaxSuspects = 5;
 
 /** @typedef {{ task_id?: string, name?: string }} Key */
-/** @typedef {Partial<Change>} Deletion */
+/** @typedef {{ time: string, by?: string, user?: string, note?: string, count?: number }} Deletion */
 
 /**
  * Several tasks can have had one name. All but `changes` is about the latest of them.
