@@ -17,7 +17,8 @@ internal sealed class Browser
     private static IBrowser? _browser;
 
     /// <summary>A page of a reader who is new here. An error on its console fails the test.</summary>
-    public static async Task<ConsolePage> OpenAsync(string address, string language = "en-GB", int width = 1280)
+    public static async Task<ConsolePage> OpenAsync(
+        string address, string language = "en-GB", int width = 1280, string zone = "Asia/Shanghai")
     {
         if (_browser is null)
         {
@@ -30,7 +31,7 @@ internal sealed class Browser
         {
             BaseURL = address,
             Locale = language,
-            TimezoneId = "Asia/Shanghai",
+            TimezoneId = zone,
             ViewportSize = new ViewportSize { Width = width, Height = 900 },
         });
         return new ConsolePage(await context.NewPageAsync());

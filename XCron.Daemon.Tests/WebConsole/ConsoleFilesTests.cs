@@ -30,7 +30,10 @@ internal sealed partial class ConsoleFilesTests
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
         ["parts/backfill.js", "texts/backfill.js"],
-        ["parts/problems.js", "texts/problems.js"],
+        [
+            "parts/problems.js", "parts/explanation.js", "parts/explanation.css", "parts/message-times.js",
+            "texts/problems.js",
+        ],
         ["parts/family-actions.js", "texts/family-actions.js"],
         ["pages/runs.js", "pages/failures.js", "parts/run-views.js"],
         ["pages/calendar.js", "pages/calendar.css", "texts/upcoming.js"],

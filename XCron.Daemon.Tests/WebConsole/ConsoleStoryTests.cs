@@ -133,7 +133,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         await CreateAsync("invoices", $"{_receiver.Url}/broken");
 
         await _page.GoToAsync("/");
-        await _page.SeesAsync("xcron has stopped retrying.");
+        await _page.SeesAsync("xcron has stopped retrying the failed runs.");
         await _page.ClickAsync("invoices");
         await _page.SeesAsync("HTTP 503");
         await _page.SeesAsync("the ledger is locked");

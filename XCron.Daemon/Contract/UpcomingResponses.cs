@@ -36,6 +36,9 @@ internal sealed record UpcomingRow
     [Description("The schedule in words.")]
     public string? Description { get; init; }
 
+    [Description("The IANA time zone of that schedule. A follower has none.")]
+    public string? Timezone { get; init; }
+
     [Description("The id of the task that it follows. It has the times of that task, and starts after it.")]
     public string? Predecessor { get; init; }
 

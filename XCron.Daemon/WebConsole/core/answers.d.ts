@@ -76,8 +76,8 @@ interface UpcomingRowSteps {
 
 interface UpcomingRow {
   task_id?: string; name?: string; title?: string; family?: string; match?: string; description?: string;
-  predecessor?: string; paused?: boolean; paused_until?: string; waits_for?: TaskTime; queue_paused?: boolean;
-  frequent?: boolean; steps: UpcomingRowSteps[];
+  timezone?: string; predecessor?: string; paused?: boolean; paused_until?: string; waits_for?: TaskTime;
+  queue_paused?: boolean; frequent?: boolean; steps: UpcomingRowSteps[];
 }
 
 interface Run {

@@ -4,7 +4,7 @@ import { Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { clock, date, dateAndClock, now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { zone } from '../core/zones.js';
+import { startOfDay, toWallTime } from '../core/zones.js';
 import { tasksOf } from '../parts/families.js';
 import { linkTo } from '../parts/runs.js';
 import { words } from '../texts/upcoming.js';
@@ -21,15 +21,18 @@ await loadStyles(new URL('calendar.css', import.meta.url));
 
 /** @typedef {{ from: number, to: number, step: number }} Span */
 
-/** By the local clock, on which a day can have 23 or 25 hours. @param {number} days From today. */
-function midnight(days) {
-  const today = new Date(now() * 1000);
-  return new Date(today.getFullYear(), today.getMonth(), today.getDate() + days).getTime() / 1000;
+/** By the reader's clock, on which a day can have 23 or 25 hours. @param {number} days From today. */
+const midnight = days => startOfDay(now(), days);
+
+/** In some zones an hour begins at half past by UTC. @param {number} unix */
+function startOfHour(unix) {
+  const [, minutes, seconds] = toWallTime(unix).split(':').map(Number);
+  return Math.floor(unix) - 60 * minutes - seconds;
 }
 
 /** @param {string} choice Empty for the next 24 hours, "week", or a number of days from today. @returns {Span} */
 function spanOf(choice) {
-  const from = new Date(now() * 1000).setMinutes(0, 0, 0) / 1000;
+  const from = startOfHour(now());
   if (choice === 'week') return { from, to: from + Days * Day, step: Hour };
   return choice ? { from: midnight(+choice), to: midnight(+choice + 1), step: Hour / 4 }
     : { from, to: from + Day + Hour, step: Hour / 4 };
@@ -66,7 +69,7 @@ export function open() {
       const days = Array.from({ length: Days }, (_, day) => [String(day + 1), date(midnight(day + 1))]);
       return [
         h('header', { class: 'title' },
-          h('div', {}, h('h1', {}, text.calendar.title), h('p', { class: 'quiet' }, words.zone(zone()))),
+          h('h1', {}, text.calendar.title),
           h('search', { class: 'toolbar' },
             h('input', {
               type: 'search', placeholder: words.search, 'aria-label': words.search, value: wanted.q,
@@ -89,17 +92,38 @@ const keyOf = row => row.family ?? row.task_id;
 
 /** @param {UpcomingRow[]} rows @param {Span} span */
 function drawTable(rows, span) {
-  const isWeek = span.to - span.from > 2 * Day;
-  const hours = Array.from({ length: (span.to - span.from) / Hour - 1 }, (_, hour) => span.from + (hour + 1) * Hour);
-  const ticks = hours.filter(unix => new Date(unix * 1000).getHours() % (isWeek ? 24 : 3) === 0);
+  const ticks = ticksOf(span);
   const groups = Object.groupBy(rows, row => row.family ? 'once' : row.frequent ? 'frequent' : 'rare');
   return h('div', { id: 'upcoming' },
-    h('div', { class: 'scale', 'aria-hidden': 'true' }, h('svg', { height: 24 }, ticks.map((unix, place) =>
-      h('text', { x: placeOf(unix, span), y: 16, class: place % 2 > 0 && 'wide-only' },
-        (new Date(unix * 1000).getHours() === 0 ? date : clock)(unix))))),
+    h('div', { class: 'scale', 'aria-hidden': 'true' },
+      h('svg', { height: 24 }, ticks.map((unix, place) => drawLabel(unix, place, span)))),
     /** @type {const} */ (['rare', 'once', 'frequent']).map(kind => groups[kind] && h('section', { key: kind },
       h('h2', {}, words[kind]),
       h('ul', {}, groups[kind].map(row => drawRow(row, span, ticks))))));
+}
+
+/** Each midnight of a week, or every third hour of a day. @param {Span} span */
+function ticksOf({ from, to, step }) {
+  const isWeek = to - from > 2 * Day;
+  const times = isWeek ? Array.from({ length: Days }, (_, day) => startOfDay(from, day + 1))
+    : Array.from({ length: (to - from) / step }, (_, place) => from + place * step).filter(isThirdHour);
+  return times.filter(unix => unix > from && unix < to);
+}
+
+/** @param {number} unix */
+function isThirdHour(unix) {
+  const [hour, minute] = toWallTime(unix).slice(11).split(':').map(Number);
+  return hour % 3 === 0 && minute === 0;
+}
+
+/**
+ * A phone has room for every second label, and for none at the edges.
+ * @param {number} unix @param {number} place @param {Span} span
+ */
+function drawLabel(unix, place, span) {
+  const isAtEdge = Math.min(unix - span.from, span.to - unix) < (span.to - span.from) / 25;
+  return h('text', { x: placeOf(unix, span), y: 16, class: (place % 2 > 0 || isAtEdge) && 'wide-only' },
+    (unix === startOfDay(unix) ? date : clock)(unix));
 }
 
 /** @param {number} unix @param {Span} span */
@@ -112,18 +136,24 @@ function drawRow(row, span, ticks) {
   return h('li', { key: keyOf(row), class: predecessor && 'follower' },
     row.task_id ? linkTo({ ...row, url: family })
       : h('a', { class: 'name', href: `${tasksOf(row)}&order=next_run` }, family),
-    h('span', { class: isHeldAt(row, 0) ? 'status late' : 'when', title: blocker?.message ?? row.description },
+    h('span', { class: isHeldAt(row, 0) ? 'status late' : 'when', title: blocker?.message ?? scheduleOf(row) },
       paused ? [text.state.paused, until && [words.until, time(until)]]
         : blocker ? [words.blocked, time(blocker.scheduled_time)]
         : queue_paused ? words.queuePaused
         : predecessor ? words.afterwards
-        : row.frequent ? row.description?.replace(/\.$/, '')
+        : row.frequent ? [wordsOf(row), ' ', h('small', {}, row.timezone)]
         : runs === steps.length && runs <= TimesNamed ? steps.map((step, place) => [place > 0 && ', ', time(step.time)])
         : [time(steps[0].time), ' ', h('small', {}, words.runs(number(runs)))]),
     h('svg', { height: Height, role: 'img', 'aria-label': words.runs(number(runs)) },
       ticks.map(unix => h('line', { x1: placeOf(unix, span), x2: placeOf(unix, span), y2: Height })),
       row.frequent ? drawBands(row, span) : drawMarks(row, span)));
 }
+
+/** @param {UpcomingRow} row */
+const wordsOf = ({ description }) => description?.replace(/[.。]$/, '');
+
+/** @param {UpcomingRow} row */
+const scheduleOf = row => row.timezone ? `${wordsOf(row)} (${row.timezone})` : row.description;
 
 /** Whether a run of this time is sent only if something changes. @param {UpcomingRow} row @param {number} unix */
 const isHeldAt = ({ paused, paused_until: until, waits_for, queue_paused }, unix) =>

@@ -5,12 +5,12 @@ import { h } from '../core/elements.js';
 import { day, now, number, text } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { redraw } from '../core/router.js';
+import { toWallTime } from '../core/zones.js';
 import { attempt, firstOf } from '../parts/actions.js';
 import { addDays, Draft, weekdayOf, Weekdays } from '../parts/calendar-draft.js';
 import { describeEffect } from '../parts/calendar-effect.js';
 import { checkControls, errorOf, input, mistakeAt, reveal } from '../parts/form.js';
 import { linkTo } from '../parts/runs.js';
-import { moment } from '../parts/task-request.js';
 import { words } from '../texts/calendars.js';
 
 /** The alert for a calendar that ends begins so many days before. */
@@ -18,7 +18,7 @@ const WarningDays = 21;
 
 const AMonday = '2024-01-01';
 
-const today = () => moment.show(now()).slice(0, 10);
+const today = () => toWallTime(now()).slice(0, 10);
 
 /** @param {string} date */
 const longDate = date => day(date, { dateStyle: 'medium' });

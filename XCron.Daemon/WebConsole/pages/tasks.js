@@ -212,7 +212,7 @@ export function open() {
         && h('p', { class: 'warning' }, words.slower(duration(task.slowdown.duration), duration(task.slowdown.usual))),
       task.open_failure
         && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', errorOf(task.open_failure))),
-    h('td', { class: 'wide-only quiet', title: task.description }, drawSchedule(task)),
+    h('td', { class: 'schedule wide-only quiet' }, drawSchedule(task)),
     h('td', { class: 'wide-only' }, drawHistory([...task.next_attempt_time ? ['retrying'] : [], ...task.recent ?? []])),
     h('td', {}, task.next_run_time && task.state === 'scheduled'
       ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]

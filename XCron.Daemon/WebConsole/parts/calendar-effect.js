@@ -2,6 +2,7 @@
 
 import { h } from '../core/elements.js';
 import { dateAndClock, number, text, time } from '../core/language.js';
+import { zone } from '../core/zones.js';
 import { words } from '../texts/calendars.js';
 import { uniqueNameOf } from './runs.js';
 
@@ -15,7 +16,8 @@ function drawChange({ before, after, runs }) {
 /** @param {CalendarEffect} effect @returns {Pick<import('../core/notices.js').Prompt, 'loss' | 'lines' | 'warning'>} */
 export const describeEffect = ({ affected, runs_now, not_checked, tasks }) => ({
   loss: (affected > 0 ? words.affected(number(affected)) : not_checked ? '' : words.unaffected)
-    + (not_checked ? words.notChecked(number(not_checked)) : ''),
+    + (not_checked ? words.notChecked(number(not_checked)) : '')
+    + (tasks.length > 0 ? words.zone(zone()) : ''),
   lines: [
     ...tasks.map(task => [
       h('b', {}, uniqueNameOf(task)),

@@ -58,9 +58,10 @@ export function drawDetails({ message = '', next }, more = []) {
  * The consequences stand among the details of their cause.
  * @param {Answers['status'] | null} status @param {Finding} finding
  * @param {string} [href] Where its name leads. @param {Content} [list] Its tasks.
+ * @param {(finding: Finding, more: Content[]) => Content} [explain]
  * @returns {Problem}
  */
-export function problemOf(status, finding, href, list) {
+export function problemOf(status, finding, href, list, explain = drawDetails) {
   const { kind, name, peer, tasks, waits_for: root, actions = [] } = finding;
   const all = findingsOf(status);
   const later = all.slice(all.indexOf(finding) + 1);
@@ -71,7 +72,7 @@ export function problemOf(status, finding, href, list) {
     key: [kind, name ?? root?.task_id ?? root?.name ?? tasks?.[0]?.task_id, peer, isNotice,
       ...actions.map(step => step.action)].join(' '),
     title: describe({ ...finding, name: name ?? root?.name }, href),
-    details: drawDetails(finding, [
+    details: explain(finding, [
       ...consequences.map(other => h('p', {}, '↳ ', describe(other))), list,
       h('p', {}, h('a', { class: 'link', href: `/manual/problems#${kind}` }, text.manual.entry)),
     ]),

@@ -6,6 +6,7 @@ import { text, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/problems.js';
 import { resume, resumeQueue } from './actions.js';
+import { drawExplanation, hasStoppedRetrying, partsOf } from './explanation.js';
 import { tasksOf } from './families.js';
 import { drawProblems, findingsOf, problemOf } from './findings.js';
 import { backfill, changeFamily, repair } from './on-demand.js';
@@ -41,6 +42,7 @@ export class Problems {
     const shown = holdStill('problems', this.#showsAll ? all : all.slice(0, Rows), ({ key }) => key, 'main');
     return [
       drawProblems(shown),
+      shown.some(line => line.hasStopped) && h('p', { class: 'stopped quiet' }, words.stopped),
       !this.#showsAll && all.length > Rows && h('button', { class: 'more', onclick: showAll }, text.more),
     ];
   }
@@ -48,7 +50,7 @@ export class Problems {
 
 /**
  * @param {Answers['status'] | null} status @param {Finding} found @param {After} after
- * @returns {import('./findings.js').Problem}
+ * @returns {import('./findings.js').Problem & { hasStopped?: boolean }}
  */
 export function lineOf(status, found, after) {
   const { kind, match, family = match, tasks = [] } = found;
@@ -60,7 +62,13 @@ export function lineOf(status, found, after) {
   const buttons = [drawButtons(found, after), run && drawNextStep(run, after)].flat().filter(Boolean);
   const looksFirst = may.operate && found.next?.action === 'inspect' && Boolean(found.actions?.length);
   const place = (looksFirst || buttons.length === 0) && drawPlace(found, href);
-  return { ...problemOf(status, found, href, list), buttons: [place, buttons] };
+  const problem = problemOf(status, found, href, list, drawExplanation);
+  return {
+    ...problem,
+    key: `${problem.key} ${Boolean(partsOf(found).answer)}`,
+    buttons: [place, buttons],
+    hasStopped: hasStoppedRetrying(found),
+  };
 }
 
 /** @param {FoundTask} task @param {string} kind @param {After} after */

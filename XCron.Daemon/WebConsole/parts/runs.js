@@ -2,7 +2,6 @@
 
 import { h } from '../core/elements.js';
 import { duration, now, number, text, textOf, time } from '../core/language.js';
-import { zone } from '../core/zones.js';
 
 const Repeating = 1;
 const MostSquares = 20;
@@ -115,13 +114,12 @@ export const linkTo = (task, at) => h('a', {
   class: 'name', href: `/tasks/${task.task_id}${at ? `?at=${at}` : ''}`, title: nameOf(task),
 }, task.title ? [h('bdi', {}, task.title), ' ', h('small', {}, uniqueNameOf(task))] : uniqueNameOf(task));
 
-/** When a task runs, in words. Where a time of day is on another clock than the reader's, that one is named.
- * @param {Task} task
- */
-export const drawSchedule = ({ type, description = '', timezone }) => type !== Repeating ? text.task.once : [
-  description.replace(/\.$/, ''),
-  timezone !== zone() && /\d:\d/.test(description) && `, ${timezone?.replace('Etc/', '')}`,
-];
+/** When a task runs, in words. A cron line or a time of day has its zone. @param {Task} task */
+export function drawSchedule({ type, format, description = '', timezone }) {
+  if (type !== Repeating) return text.task.once;
+  const hasClock = !/^\s*@(after|manual|every)/i.test(format) || /\d:\d/.test(description);
+  return [description.replace(/[.。]$/, ''), hasClock && [' ', h('small', {}, timezone)]];
+}
 
 /** Runs of several tasks, one line each. @param {Run[]} runs */
 export const drawRunList = runs => h('ul', { class: 'lines' }, runs.map(run =>

@@ -1,11 +1,12 @@
 // The time axis: what ran is left of now, what is due is right. Columns stand on whole pixels, so they stay sharp.
 
 import { h } from '../core/elements.js';
-import { clock, clockWithSeconds, now, number, text } from '../core/language.js';
+import { clock, clockWithSeconds, date, dateAndClock, duration, now, number, text } from '../core/language.js';
+import { toWallTime } from '../core/zones.js';
 
-/** Seconds: of a column, between two labels, and on each side of now. */
-const Minutes = { step: 10, label: 300, side: 900 };
-const Day = { step: 900, label: 6 * 3600, side: 24 * 3600 };
+/** Seconds: of a column, and on each side of now. */
+const Minutes = { step: 10, side: 900 };
+const Day = { step: 900, side: 24 * 3600 };
 const SmallestColumn = 3;
 
 export let zoom = Minutes;
@@ -15,6 +16,8 @@ export const switchZoom = () => { zoom = showsDay() ? Minutes : Day; };
 const Top = 32;
 const Ground = 180;
 const Height = 202;
+const Left = 44;
+const LabelWidth = 60;
 
 /** From the ground up: what went wrong stands where it is seen first. */
 const Outcomes = /** @type {const} */ (['failed', 'retrying', 'late', 'running', 'ok', 'skipped', 'due']);
@@ -52,11 +55,12 @@ export function axisSpan() {
 export function drawTimeAxis(slots, started, { chosen, pointed, choose, point }) {
   const { width, column, middle, side } = scale();
   const present = now();
-  const most = Math.max(9, ...slots.map(total));
-  const firstRun = slots.find(slot => total(slot) > 0);
-  const isYoung = started > present - side && Number(firstRun?.time ?? present) > started - zoom.step;
-  const begin = isYoung ? started : present - side;
   const place = (/** @type {number} */ unix) => middle + Math.round((unix - present) / zoom.step * column);
+  const shown = slots.filter(slot => total(slot) > 0 && place(Number(slot.time)) >= Left);
+  const top = topOf(Math.max(10, ...shown.map(total)));
+  const isYoung = place(started) > Left && Number(shown[0]?.time ?? present) > started - zoom.step;
+  const begin = isYoung ? place(started) : Left;
+  const fits = (/** @type {number} */ unix) => place(unix) > begin && place(unix) < width - LabelWidth / 2;
 
   const timeAt = (/** @type {MouseEvent} */ event) => {
     const x = event.clientX - /** @type {Element} */ (event.currentTarget).getBoundingClientRect().left;
@@ -85,11 +89,12 @@ export function drawTimeAxis(slots, started, { chosen, pointed, choose, point })
       looked !== null && h('rect', {
         key: 'looked', class: 'looked', x: place(looked) - 1, y: Top - 8, width: column + 1, height: Ground - Top + 8,
       }),
-      drawLabels(begin + 2 * zoom.step, present + side - 2 * zoom.step, place),
-      slots.filter(total).map(slot => h('g', { key: slot.time, transform: `translate(${place(Number(slot.time))} 0)` },
-        drawColumn(slot, column - (column > 4 ? 2 : 1), most))),
-      h('line', { key: 'ground', class: 'ground', x1: place(begin), x2: width, y1: Ground + .5, y2: Ground + .5 }),
-      isYoung && h('text', { key: 'started', class: 'started', x: place(begin) - 12, y: Ground + 4 },
+      drawScale(top),
+      labelTimes(present - side, present + side).filter(fits).map(unix => drawLabel(unix, place(unix))),
+      shown.map(slot => h('g', { key: slot.time, transform: `translate(${place(Number(slot.time))} 0)` },
+        drawColumn(slot, column - (column > 4 ? 2 : 1), top))),
+      h('line', { key: 'ground', class: 'ground', x1: begin, x2: width, y1: Ground + .5, y2: Ground + .5 }),
+      begin > 170 && h('text', { key: 'started', class: 'started', x: begin - 8, y: Ground + 4 },
         text.axis.started(clock(started))),
       h('g', { key: 'now', class: 'now', transform: `translate(${middle} 0)` },
         h('line', { x1: .5, x2: .5, y1: 20, y2: Ground + 1 }),
@@ -99,31 +104,42 @@ export function drawTimeAxis(slots, started, { chosen, pointed, choose, point })
   ];
 }
 
-/** @param {number} from @param {number} to @param {(unix: number) => number} place */
-function drawLabels(from, to, place) {
-  const first = Math.ceil(from / zoom.label);
-  const last = Math.floor(to / zoom.label);
-  return Array.from({ length: last - first + 1 }, (_, number) => (first + number) * zoom.label).map(unix =>
-    h('g', { key: `label ${unix}`, class: 'label', transform: `translate(${place(unix)} 0)` },
-      h('line', { x1: .5, x2: .5, y1: Ground, y2: Ground + 5 }),
-      h('text', { y: Height - 4 }, clock(unix))));
+/** The end of the scale, whose half is a round number. @param {number} most */
+function topOf(most) {
+  const unit = 2 * 10 ** Math.floor(Math.log10(most / 2));
+  return Math.ceil(most / unit) * unit;
 }
 
+/** @param {number} top */
+const drawScale = top => h('g', { key: 'scale', class: 'scale' },
+  h('text', { y: 14 }, text.axis.unit(duration(zoom.step))),
+  [[top, Top], [top / 2, (Top + Ground) / 2]].map(([runs, y]) => [
+    h('text', { y: y + 4 }, number(runs)),
+    h('line', { x1: Left, x2: '100%', y1: y + .5, y2: y + .5 })]));
+
+/** Every 5 minutes, or every 6 hours by the reader's clock. @param {number} from @param {number} to */
+const labelTimes = (from, to) =>
+  Array.from({ length: (to - from) / zoom.step + 1 }, (_, column) => slotOf(from) + column * zoom.step)
+    .filter(unix => showsDay() ? /T(00|06|12|18):00/.test(toWallTime(unix)) : unix % 300 === 0);
+
+/** @param {number} unix @param {number} x */
+const drawLabel = (unix, x) => h('g', { key: `label ${unix}`, class: 'label', transform: `translate(${x} 0)` },
+  h('line', { x1: .5, x2: .5, y1: Ground, y2: Ground + 5 }),
+  h('text', { y: Height - 4 }, (clock(unix) === '00:00' ? date : clock)(unix)));
+
 /**
- * The height grows with the root of the number: one run is seen beside ten thousand. What failed is always seen.
- * @param {Slot} slot @param {number} width @param {number} most
+ * Heights are in proportion to the runs, but what failed is always seen.
+ * @param {Slot} slot @param {number} width @param {number} top
  */
-function drawColumn(slot, width, most) {
-  const all = total(slot);
-  const height = Math.max(4, Math.sqrt(all / most) * (Ground - Top));
+function drawColumn(slot, width, top) {
   const { ok = 0, overdue = 0 } = slot;
   const late = Math.min((slot.late ?? 0) - overdue, ok);
   const counts = { ...countsOf(slot), late: late + overdue, ok: ok - late };
   let y = Ground;
   return Outcomes.filter(outcome => counts[outcome]).map(outcome => {
-    const part = Math.round(Math.max(outcome === 'failed' ? 4 : 1, height * (counts[outcome] ?? 0) / all));
-    y -= part;
-    return h('rect', { key: outcome, class: outcome, y, width, height: part });
+    const height = Math.max(outcome === 'failed' ? 3 : 1, Math.round((Ground - Top) * (counts[outcome] ?? 0) / top));
+    y -= height;
+    return h('rect', { key: outcome, class: outcome, y, width, height });
   });
 }
 
@@ -139,9 +155,8 @@ function describe(slots, time) {
   const slot = countsOf(slots.find(slot => Number(slot.time) === time));
   const counts = Outcomes.filter(outcome => slot[outcome])
     .map(outcome => `${number(slot[outcome] ?? 0)} ${text.outcome[outcome]}`);
-  return `${clockWithSeconds(time)}: ${counts.join(', ') || text.axis.nothing}`;
+  return `${(showsDay() ? dateAndClock : clockWithSeconds)(time)}: ${counts.join(', ') || text.axis.nothing}`;
 }
 
 const drawLegend = () => h('ul', { class: 'legend' },
-  /** @type {const} */ (['ok', 'late', 'retrying', 'failed', 'running', 'due'])
-    .map(outcome => h('li', { class: outcome }, text.outcome[outcome])));
+  Outcomes.map(outcome => h('li', { class: outcome }, text.outcome[outcome])));

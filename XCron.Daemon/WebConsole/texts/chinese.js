@@ -46,6 +46,7 @@ export const chinese = {
 
   axis: {
     label: '当前前后的执行',
+    unit: step => `每 ${step}的执行次数`,
     day: '显示 24 小时',
     minutes: '显示 15 分钟',
     nothing: '无',

@@ -51,6 +51,7 @@ export const english = {
   axis: {
     label: 'Runs around now',
     nothing: 'nothing',
+    unit: (step = '') => `Runs per ${step}`,
     day: 'Show 24 hours',
     minutes: 'Show 15 minutes',
     started: (time = '') => `This node started at ${time}`,

@@ -9,6 +9,13 @@ const english = {
   openCalendar: 'Open the calendar',
   openCluster: 'Show the nodes',
   resumeAll: 'Resume all',
+  answer: 'The service said',
+  stopped: 'xcron has stopped retrying the failed runs.',
+
+  // These repeat how the node words its messages.
+  stoppedInMessage: 'xcron has stopped retrying.',
+  answerInMessage: / ?The service said: "(.*)"\./,
+  dayOfMessage: (/** @type {Date} */ day) => day.toUTCString().replace(/, 0?(\d+ \w+).*/, ' $1'),
 };
 
 /** @type {typeof english} */
@@ -19,6 +26,12 @@ const chinese = {
   openCalendar: '打开日历',
   openCluster: '查看节点',
   resumeAll: '全部恢复',
+  answer: '服务的回应',
+  stopped: 'xcron 已停止重试失败的执行。',
+
+  stoppedInMessage: 'xcron 已停止重试。',
+  answerInMessage: /服务的回应：“(.*)”。/,
+  dayOfMessage: day => `${day.getUTCMonth() + 1} 月 ${day.getUTCDate()} 日周${'日一二三四五六'[day.getUTCDay()]}`,
 };
 
 export const words = language === 'zh' ? chinese : english;

@@ -3,7 +3,6 @@
 import { language } from '../core/language.js';
 
 const english = {
-  zone: (zone = '') => `Times are in ${zone}.`,
   search: 'Search by name, URL or tag',
   span: 'Span of time',
   day: 'Next 24 hours',
@@ -22,7 +21,6 @@ const english = {
 
 /** @type {typeof english} */
 const chinese = {
-  zone: zone => `时间按 ${zone} 显示。`,
   search: '按名称、URL 或标签搜索',
   span: '时间范围',
   day: '未来 24 小时',

@@ -145,9 +145,11 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                     var blocker = Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog
                         ? reports.Of(backlog, task).WithWords(language)
                         : next.Predecessor?.WaitsFor;
+                    var definition = EncodedDefinition.Decode(task.DefinitionBytes);
                     var row = RowOf(task.Id, task.Definition) with
                     {
-                        Description = ScheduleWords.Of(task, EncodedDefinition.Decode(task.DefinitionBytes), language),
+                        Description = ScheduleWords.Of(task, definition, language),
+                        Timezone = next.Predecessor is null ? ResponseValue.OrNull(definition.Timezone) : null,
                         Predecessor = next.Predecessor?.TaskId,
                         Paused = isPaused || next.Predecessor is { Paused: true },
                         PausedUntil =
