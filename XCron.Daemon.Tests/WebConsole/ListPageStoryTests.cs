@@ -24,7 +24,7 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
             "format": "* * * * * *", "timezone": "{{Shanghai}}", "in_order": true, "done_within": 1,
             "retry": {"min_backoff": 200, "max_backoff": 200}
             """);
-        await CreateAsync("hourly", $$""" "format": "5 * * * *", "timezone": "{{Shanghai}}", "paused": true """);
+        await CreateAsync("hourly", $$""" "format": "5 * * * *", "timezone": "{{Shanghai}}" """);
         await CreateAsync("invoice", Once);
         await using var tab = await Browser.OpenAsync(Server.HttpAddress, zone: Berlin);
         if (zone != Berlin)
@@ -32,7 +32,8 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
         var page = tab.Page;
 
         await tab.GoToAsync("/");
-        var retrying = page.Locator("#problems > li", new() { HasText = "xcron retries on" });
+        var retrying = page.Locator("#problems > li", new() { HasText = "sync is retrying" });
+        await Expect(retrying.Locator("summary")).ToContainTextAsync("xcron retries on");
         await Expect(retrying.Locator("summary time")).ToHaveCountAsync(2);
         await Expect(page.Locator("#problems")).Not.ToContainTextAsync(Shanghai);
         await ExpectTimesInAsync(page, zone);
@@ -51,7 +52,6 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
         await Expect(page.Locator("#upcoming .scale text"))
             .ToHaveTextAsync(["03:00", "06:00", "09:00", "12:00", "15:00", "18:00", "21:00"]);
         await ExpectTimesInAsync(page, zone);
-        await Server.PostAsync("/xcron/resumeTask", """{"name": "hourly"}""");
         await Expect(page.Locator("#upcoming li", new() { HasText = "hourly" }))
             .ToContainTextAsync($"At 5 minutes past every hour {Shanghai}");
 
@@ -106,7 +106,7 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
     /// <summary>Compares what each time on the page shows with the moment that it stands for.</summary>
     private static async Task ExpectTimesInAsync(IPage page, string zone)
     {
-        var times = page.Locator("main time");
+        var times = page.Locator("main time:visible");
         await times.First.WaitForAsync();
         var shown = await times.EvaluateAllAsync<string[][]>("all => all.map(one => [one.dateTime, one.textContent])");
         foreach (var pair in shown)

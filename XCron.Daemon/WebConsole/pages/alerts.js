@@ -58,7 +58,7 @@ export function open() {
 
 /** @param {string} title @param {import('../core/elements.js').Content[]} content */
 const drawSection = (title, ...content) =>
-  h('div', { class: 'columns' }, h('section', {}, h('h2', {}, title), content));
+  h('div', { class: 'columns alerts' }, h('section', {}, h('h2', {}, title), content));
 
 /** What became of a message. @param {string} status */
 const drawOutcome = status => h('span', { class: `status ${status}` }, textOf(words.outcome, status));

@@ -32,7 +32,7 @@ export function timesOf(found) {
     .map(([, value]) => Math.floor(Number(value)));
 
   /** @param {Record<string, string | undefined>} groups */
-  const drawTime = ({ written, zone = zoneOfMessage }) => {
+  const drawTime = ({ written = '', zone = zoneOfMessage }) => {
     const moment = moments.find(unix => wordingsOf(unix, zone).includes(written));
     if (moment) return time(moment, dateAndClock);
     return zone ? `${written} (${zone})` : written;

@@ -32,7 +32,7 @@ export const english = {
     teamIsWell: 'No task is failing, and nothing is outstanding',
     since: ' since ',
     late: (late = '', all = '') =>
-      `${late} of ${all} runs in the last hour were late`,
+      `${late} of ${all} runs in the last hour ${late === '1' ? 'was' : 'were'} late`,
     problems: (count = '') => count === '1' ? '1 problem needs attention' : `${count} problems need attention`,
     notices: 'No problem yet, but some runs are not done',
     all: (count = '') => `All ${count}`,
