@@ -24,7 +24,7 @@ internal sealed partial class ConsoleFilesTests
             "pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-effect.js", "parts/calendar-files.js",
             "texts/calendars.js",
         ],
-        ["pages/queues.js", "texts/queues.js"],
+        ["pages/queues.js", "pages/queues.css", "texts/queues.js"],
         ["parts/run-now.js", "texts/run-now.js"],
         ["pages/door.js", "parts/sign-in.js", "texts/door.js"],
         ["parts/form.js", "texts/fields.js"],

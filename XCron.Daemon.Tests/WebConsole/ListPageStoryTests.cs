@@ -55,7 +55,11 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
         await Expect(page.Locator("#upcoming li", new() { HasText = "hourly" }))
             .ToContainTextAsync($"At 5 minutes past every hour {Shanghai}");
 
-        foreach (var path in (string[])["/alerts", "/cluster", "/services"])
+        await tab.GoToAsync("/alerts");
+        await page.Locator(".alerts .error time").First.WaitForAsync();
+        await ExpectTimesInAsync(page, zone);
+
+        foreach (var path in (string[])["/cluster", "/services"])
         {
             await tab.GoToAsync(path);
             await ExpectTimesInAsync(page, zone);

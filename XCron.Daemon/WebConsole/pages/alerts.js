@@ -91,6 +91,10 @@ function drawFamily(incidents) {
     h('span', { class: 'end' }, h('small', {}, text.alerts.since, time(incidents.at(-1)?.since))));
 }
 
+/** The node writes the times of outstanding runs in the zone of their task. @param {string} detail */
+const drawTimes = detail => detail.split(/(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d [+-]\d\d:\d\d)/).map((part, place) =>
+  place % 2 > 0 ? time(Date.parse(part.replace(' ', 'T').replace(' ', '')) / 1000) : part);
+
 /** @param {Incident} incident */
 function drawIncident(incident) {
   const { kind, name, title, since, task_id: task, failed_runs: runs, outstanding } = incident;
@@ -101,7 +105,7 @@ function drawIncident(incident) {
   return h('li', { key: `${kind} ${task ?? name}` },
     task ? linkTo({ task_id: task, name: subject, title }) : h(href ? 'a' : 'span', { class: 'name', href }, subject),
     h('span', { class: 'error', title: detail }, kind === 'task_failing' && detail
-      ? detail : [what, detail && text.colon + detail]),
+      ? detail : [what, detail && [text.colon, drawTimes(detail)]]),
     h('span', { class: 'end' }, h('small', {},
       runs !== undefined && h('span', { class: 'wide-only' }, words.runs(number(runs))),
       text.alerts.since, time(since))));

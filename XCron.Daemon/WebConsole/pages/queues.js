@@ -1,7 +1,7 @@
 // Queues: what each lets through and what waits in it. One click pauses a queue, another lets it go on.
 
 import { may, post, Question } from '../core/api.js';
-import { h } from '../core/elements.js';
+import { h, loadStyles } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { holdStill, redraw } from '../core/router.js';
@@ -12,6 +12,8 @@ import { words } from '../texts/queues.js';
 
 /** The queue of tasks that name none: it has no limits and cannot be paused. */
 const Default = 'default';
+
+await loadStyles(new URL('queues.css', import.meta.url));
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
