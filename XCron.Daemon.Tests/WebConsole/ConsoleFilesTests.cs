@@ -37,7 +37,7 @@ internal sealed partial class ConsoleFilesTests
         ["parts/family-actions.js", "texts/family-actions.js"],
         ["pages/runs.js", "pages/failures.js", "parts/run-views.js"],
         ["pages/calendar.js", "pages/calendar.css", "texts/upcoming.js"],
-        ["pages/services.js", "texts/services.js"],
+        ["pages/services.js", "pages/services.css", "texts/services.js"],
         ["pages/manual.js", "pages/manual.css", "parts/markdown.js", "parts/manual-search.js"],
         ["parts/repairs.js", "texts/repairs.js"],
         ["pages/run.js", "texts/run.js"],

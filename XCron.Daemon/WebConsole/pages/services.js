@@ -1,7 +1,7 @@
 // Services: how each endpoint responds, and whether xcron holds runs back for it.
 
 import { Question } from '../core/api.js';
-import { h } from '../core/elements.js';
+import { h, loadStyles } from '../core/elements.js';
 import { duration, number, text, textOf, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
 import { addressOf, errorOf } from '../parts/runs.js';
@@ -9,6 +9,8 @@ import { words } from '../texts/services.js';
 
 /** Those that need a look come first. */
 const Colours = { backing_off: 'failed', catching_up: 'late', failing: 'failed', healthy: 'ok' };
+
+await loadStyles(new URL('services.css', import.meta.url));
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
