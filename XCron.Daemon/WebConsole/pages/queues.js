@@ -1,7 +1,7 @@
 // Queues: what each lets through and what waits in it. One click pauses a queue, another lets it go on.
 
 import { may, post, Question } from '../core/api.js';
-import { h } from '../core/elements.js';
+import { h, loadStyles } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { holdStill, redraw } from '../core/router.js';
@@ -12,6 +12,8 @@ import { words } from '../texts/queues.js';
 
 /** The queue of tasks that name none: it has no limits and cannot be paused. */
 const Default = 'default';
+
+await loadStyles(new URL('queues.css', import.meta.url));
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
@@ -88,8 +90,8 @@ export function open() {
       : queue.paused ? drawStatus('paused') : number(queue.waiting),
     queue.expected_end && h('small', { class: 'quiet' }, words.until, time(queue.expected_end))),
     h('td', { class: 'wide-only' }, number(queue.running)),
-    h('td', { class: 'wide-only' }, drawCount(queue, queue.retrying ?? 0, 'retrying', 'status retrying')),
-    h('td', { class: 'wide-only' }, drawCount(queue, queue.failed, 'last_run_failed', 'error')),
+    h('td', {}, drawCount(queue, queue.retrying ?? 0, 'retrying', 'status retrying')),
+    h('td', {}, drawCount(queue, queue.failed, 'last_run_failed', 'error')),
     h('td', { class: 'wide-only' }, number(queue.tasks)),
     may.operate && h('td', {}, queue.name !== Default && h('div', { class: 'buttons' },
       h('button', { class: 'switch', onclick: () => setPaused(queue.name, !queue.paused) },
@@ -123,8 +125,7 @@ export function open() {
         queues.length > 0 && h('table', { id: 'queues' },
           h('thead', {}, h('tr', {},
             h('th', {}, text.tasks.name), h('th', { class: 'wide-only' }, words.limits), h('th', {}, words.waiting),
-            h('th', { class: 'wide-only' }, words.running), h('th', { class: 'wide-only' }, words.retrying),
-            h('th', { class: 'wide-only' }, words.failed),
+            h('th', { class: 'wide-only' }, words.running), h('th', {}, words.retrying), h('th', {}, words.failed),
             h('th', { class: 'wide-only' }, text.tasks.title), may.operate && h('td', {}))),
           h('tbody', {}, queues.map(drawRow))),
       ];
