@@ -34,7 +34,7 @@ internal sealed partial class ConsoleFilesTests
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
         ["parts/backfill.js", "texts/backfill.js"],
         [
-            "parts/problems.js", "parts/explanation.js", "parts/explanation.css", "parts/message-times.js",
+            "parts/problems.js", "parts/explanation.js", "parts/explanation.css",
             "texts/problems.js",
         ],
         ["parts/family-actions.js", "texts/family-actions.js"],

@@ -127,7 +127,7 @@ internal sealed partial class TaskPageStoryTests() : StoryFixture(HttpStatusCode
         await tab.SeesAsync("[history] keep = 0");
     }
 
-    [GeneratedRegex("At 01:00.*, America/Sao_Paulo")]
+    [GeneratedRegex("At 01:00.* America/Sao_Paulo")]
     private static partial Regex AtOneInSaoPaulo();
 
     private ILocator Find(string selector) => Tab.Page.Locator(selector);

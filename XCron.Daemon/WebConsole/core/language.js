@@ -86,10 +86,6 @@ export function exact(unix, timeZone = zone()) {
   return `${whole} ${offsetName} (${timeZone})`;
 }
 
-/** A time in the zone of its task, if that has another clock. @param {string} [timeZone] */
-export const inZone = (timeZone, format = short) => (/** @type {number} */ unix) =>
-  dateAndClock(unix, timeZone) === dateAndClock(unix) ? format(unix) : `${dateAndClock(unix, timeZone)} ${timeZone}`;
-
 /** @param {number} unix Names the day unless it is today. A weekday alone is always a coming one. */
 function short(unix) {
   const startOfToday = startOfDay(now());

@@ -76,7 +76,7 @@ export function open(id) {
       if (!runs.isAnswered || !task.isAnswered || isForgotten() && !past.isAnswered) return [];
       const run = runOf();
       const known = task.error ? null : task.data;
-      const changes = h('a', { class: 'link', href: `/changes?task_id=${task_id}` }, text.changes.ofIt);
+      const changes = h('a', { class: 'link', href: `/tasks/${task_id}` }, text.changes.ofIt);
       const found = isForgotten() && past.drawFound();
       if (!run && found) return [h('header', { class: 'title' }, h('h1', {}, id)), found];
       if (!run) {

@@ -229,7 +229,7 @@ const actionsOf = (task, { after }) => ({
 const drawBackfill = ({ backfill: own }, { after }) => own && !own.end_time
   && h('div', { key: 'backfill', id: 'backfill', class: own.stopped_by ? 'job stuck' : 'job' },
     h('strong', {}, text.task.backfill(number(own.done), number(own.total))),
-    own.message && drawAdvice({ message: own.message }),
+    own.message && drawAdvice(own),
     h('div', { class: 'buttons' },
       own.run && drawNextStep(own.run, after),
       may.write && own.next?.action === 'continue_backfill'

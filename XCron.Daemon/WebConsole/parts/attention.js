@@ -58,7 +58,7 @@ export function openAttention(view) {
               !task.in_order && runs.some(needsRepair) && drawRetryAll(task, view),
               drawAction(view.after, text.action.dismissAll,
                 () => owed.length >= runs.length ? dismiss(task, owed) : dismissEach(runs)))),
-          isListed && drawAdvice({ message: root.message }),
+          isListed && drawAdvice(root),
           list,
           runs.length > rows && h('button', { class: 'more', onclick: showMore }, text.more)),
       ];

@@ -2,6 +2,7 @@
 
 import { h } from '../core/elements.js';
 import { text, time } from '../core/language.js';
+import { timesOf } from './message-times.js';
 
 /** @typedef {import('../core/elements.js').Content} Content */
 
@@ -27,21 +28,24 @@ export function describe({ kind, message = '', name, since }, href) {
 }
 
 /** The other lines. @param {{ message?: string }} about */
-export const drawAdvice = ({ message = '' }) => h('p', {}, message.split('\n').slice(1).join(' '));
+export const drawAdvice = about => h('p', {}, timesOf(about)((about.message ?? '').split('\n').slice(1).join(' ')));
 
 /**
  * The first sentence of the advice says what happens next. The rest opens on a click.
  * @param {{ message?: string, next?: NextStep }} about @param {Content[]} [more]
  */
-export function drawDetails({ message = '', next }, more = []) {
+export function drawDetails(about, more = []) {
+  const { message = '', next } = about;
+  const withTimes = timesOf(about);
   const lines = message.split('\n').slice(1);
   const advice = (next?.text ? lines.pop() : lines.shift()) ?? '';
   const [first] = advice.split(SentenceEnd);
   const rest = [...lines, advice.slice(first.length)].join(' ').trim();
   const hidden = [
-    rest && h('p', {}, rest), ...more, next?.command && h('p', {}, h('code', {}, next.command)),
+    rest && h('p', {}, withTimes(rest)), ...more, next?.command && h('p', {}, h('code', {}, next.command)),
   ].filter(Boolean);
-  return hidden.length === 0 ? h('p', {}, first) : h('details', {}, h('summary', {}, first || text.more), hidden);
+  if (hidden.length === 0) return h('p', {}, withTimes(first));
+  return h('details', {}, h('summary', {}, first ? withTimes(first) : text.more), hidden);
 }
 
 /**

@@ -63,31 +63,30 @@ export class PastRuns extends Question {
     return Boolean(runs.length > 0 || this.error || this.data?.next_cursor) && this.#draw(words.title, runs, true);
   }
 
-  /** @param {Run[]} known The runs that the task remembers. @param {import('./run-list.js').Format} [format] */
-  drawOlder(known, format) {
+  /** @param {Run[]} known The runs that the task remembers. */
+  drawOlder(known) {
     const shown = new Set(known.map(keyOf));
     const runs = this.data?.runs.filter(run => !shown.has(keyOf(run))) ?? [];
-    return this.isAnswered && this.#draw(words.older, runs, false, format);
+    return this.isAnswered && this.#draw(words.older, runs, false);
   }
 
   /**
    * @param {string} title @param {PastRun[]} runs @param {boolean} showsTask
-   * @param {import('./run-list.js').Format} [format]
    */
-  #draw(title, runs, showsTask, format) {
+  #draw(title, runs, showsTask) {
     return h('section', { key: 'history', id: 'history', class: 'chosen-runs' },
       h('h2', {}, title),
       this.error ? h('p', { class: 'error' }, this.error)
         : runs.length === 0 && !this.data?.next_cursor && h('p', { class: 'quiet' }, words.none),
-      h('ol', { class: 'runs' }, runs.map(run => drawRow(run, showsTask, format))),
-      this.drawEnd(undefined, format));
+      h('ol', { class: 'runs' }, runs.map(run => drawRow(run, showsTask))),
+      this.drawEnd());
   }
 
   /**
    * What stands below the rows: a button for more, or why some may be missing.
-   * @param {() => void} [onMore] @param {import('./run-list.js').Format} [format]
+   * @param {() => void} [onMore]
    */
-  drawEnd(onMore, format = dateAndClock) {
+  drawEnd(onMore) {
     const { next_cursor: hasMore, unfinished, complete, complete_since: since, warnings } = this.data ?? {};
     const showMore = () => {
       this.#size *= 2;
@@ -99,7 +98,7 @@ export class PastRuns extends Question {
         h('button', { class: 'more', onclick: showMore }, unfinished ? words.goOn : text.more),
       ]
       : complete === false && h('p', { class: 'quiet forgotten' },
-        warnings?.[0] ?? (since ? [words.completeSince, time(since, format)] : words.behind));
+        warnings?.[0] ?? (since ? [words.completeSince, time(since, dateAndClock)] : words.behind));
   }
 }
 
@@ -119,12 +118,13 @@ const byWhom = ({ status, by, user }) =>
 
 /**
  * What came of a run, and who had a hand in it.
- * @param {PastRun & Run} run @param {import('./run-list.js').Format} format
+ * @param {PastRun & Run} run
  * @param {import('../core/elements.js').Content} [more] A further fact.
  */
-export const drawFacts = (run, format, more) => [
-  isAct(run) && [words.scheduled, time(run.scheduled_time, format), run.dismissed_until && ` ${words.earlierToo}`],
-  drawMissed(run, format),
+export const drawFacts = (run, more) => [
+  isAct(run)
+    && [words.scheduled, time(run.scheduled_time, dateAndClock), run.dismissed_until && ` ${words.earlierToo}`],
+  drawMissed(run, dateAndClock),
   run.error ? h('span', { class: run.status === 'failed' && 'error' }, errorOf(run))
     : run.message ?? (run.http_status && `HTTP ${run.http_status}`),
   (run.by || run.user) && [byWhom(run), drawNote(run.note)],
@@ -132,17 +132,17 @@ export const drawFacts = (run, format, more) => [
 ].filter(Boolean).map((fact, place) => [place > 0 && ' · ', fact]);
 
 /**
- * @param {PastRun | Run} row @param {boolean} showsTask @param {import('./run-list.js').Format} [format]
+ * @param {PastRun | Run} row @param {boolean} showsTask
  */
-export function drawRow(row, showsTask, format = dateAndClock) {
+export function drawRow(row, showsTask) {
   const run = /** @type {PastRun & Run} */ (row);
-  const when = time(timeOfRow(run), format);
+  const when = time(timeOfRow(run), dateAndClock);
   return h('li', { key: keyOf(run) },
     showsTask && run.run_id ? h('a', { class: 'link', href: `/runs/${run.run_id}` }, when) : when,
     drawRowStatus(run),
     h('span', { class: 'result quiet' },
       showsTask && h('a', { class: 'name mark', href: `/tasks/${run.task_id}` }, uniqueNameOf(run)),
-      drawFacts(run, format)),
+      drawFacts(run)),
     h('span', { class: 'quiet wide-only' }, run.attempt > 1 && text.task.attempt(run.attempt)),
     h('span', { class: 'quiet wide-only' }, !isAct(run) && drawLength(run)));
 }

@@ -1,8 +1,7 @@
 // The node writes the times of a message in the zone of its task, and names that zone only once.
 
-import { dateAndClock, time } from '../core/language.js';
+import { dateAndClock, text, time } from '../core/language.js';
 import { knownZone, toWallTime } from '../core/zones.js';
-import { words } from '../texts/problems.js';
 
 /** What people or services wrote. It stays as it is. */
 const Quoted = /"[^"]*"|“[^”]*”/;
@@ -21,7 +20,7 @@ const TimeField = /(time|since|until)$/;
 /**
  * Returns a function that draws a part of a finding's message with its times in the zone of the page. A time that is
  * in no field of the finding stays as it was written, and gets the name of its zone.
- * @param {Finding} found
+ * @param {Pick<Finding, 'message' | 'run' | 'waits_for' | 'backfill'>} found
  */
 export function timesOf(found) {
   const { message = '', run, waits_for, backfill } = found;
@@ -49,8 +48,8 @@ export function timesOf(found) {
   };
 }
 
-/** @param {string} text */
-const timesIn = text => [...text.matchAll(Pieces)].filter(({ groups }) => groups?.written);
+/** @param {string} part */
+const timesIn = part => [...part.matchAll(Pieces)].filter(({ groups }) => groups?.written);
 
 /**
  * How the node may have written a time. A message about a backlog can name no zone, and then any offset may be meant.
@@ -65,5 +64,5 @@ function wordingsOf(unix, zone) {
 function asWritten(unix, zone) {
   const wallTime = toWallTime(unix, zone);
   const clock = wallTime.slice(11).replace(/:00$/, '');
-  return `${words.dayOfMessage(new Date(wallTime.slice(0, 10)))} ${clock}`;
+  return `${text.time.dayOfMessage(new Date(wallTime.slice(0, 10)))} ${clock}`;
 }

@@ -16,7 +16,6 @@ const MaxInOneCall = 1000;
 const FirstRepetition = 1e15;
 
 /** @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void>} Actions */
-/** @typedef {(unix: number) => string} Format Writes times in another zone than the reader's. */
 /** @typedef {Run & { firstAttempt?: number }} Folded Stands for the equal attempts from that one on. */
 
 /** Reads as many pages as the limit needs. @extends {Question<'listRuns'>} */
@@ -75,18 +74,18 @@ export function drawWorker({ worker, log_url: href = '' }) {
 export const drawLog = ({ log }, open) => log && h('details', { key: 'log', class: 'log', open },
   h('summary', {}, text.runs.log), h('pre', { tabindex: 0 }, log));
 
-/** @param {Run[]} runs @param {Actions} actions @param {Format} [format] */
-export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept_time && !run.end_time).map(run => {
+/** @param {Run[]} runs @param {Actions} actions */
+export const drawJobs = (runs, actions) => runs.filter(run => run.accept_time && !run.end_time).map(run => {
   const words = text.job;
   const isStopping = run.status === 'cancelled';
   const silence = Math.max(1, Math.round(now() - Number(run.heartbeat_time)));
   return h('section', { key: keyOf(run), class: 'job' },
     h('header', {},
-      h('h2', {}, isStopping ? words.stopping : words.running, ' · ', time(run.scheduled_time, format)),
+      h('h2', {}, isStopping ? words.stopping : words.running, ' · ', time(run.scheduled_time)),
       may.operate && h('button', { onclick: () => actions.cancel(run) }, isStopping ? words.free : words.cancel)),
     drawProgress(run),
     run.message && h('p', {}, run.message),
-    h('p', { class: 'quiet' }, words.accepted, time(run.accept_time, format), ' · ',
+    h('p', { class: 'quiet' }, words.accepted, time(run.accept_time), ' · ',
       run.heartbeat_time ? time(run.heartbeat_time, () => words.heard(duration(silence))) : words.notHeard),
     drawWorker(run));
 });
@@ -109,12 +108,11 @@ export function drawRunButton(run, isLast, actions) {
  * @param {object} options
  * @param {(run: Run, isLast: boolean) => import('../core/elements.js').Content} options.drawButton
  * @param {string | null} [options.chosen] The scheduled time to mark.
- * @param {Format} [options.format]
  * @param {string} [options.area] The element that a change of the list would move.
  * @param {{ time: number, row: import('../core/elements.js').Content }[]} [options.changes] Newest first. Each stands
  * below the runs that started after it.
  */
-export function drawRuns(id, all, { drawButton, chosen, format, area, changes = [] }) {
+export function drawRuns(id, all, { drawButton, chosen, area, changes = [] }) {
   // The first bytes of an answer make a run higher: it stands still as it was.
   const runs = holdStill(id, all, run => `${keyOf(run)} ${run.status} ${run.attempt}`, area);
   const lastOf = new Map(runs.toReversed().map(run => [run.scheduled_time, run.run_id]));
@@ -131,21 +129,21 @@ export function drawRuns(id, all, { drawButton, chosen, format, area, changes = 
       key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : statusOf(run),
       'aria-current': !isEarlier && chosen && covers(run, chosen) ? 'time' : null,
     },
-      isEarlier || !run.run_id ? time(isEarlier ? run.start_time : run.scheduled_time, format)
-        : h('a', { class: 'link', href: `/runs/${run.run_id}` }, time(run.scheduled_time, format)),
+      isEarlier || !run.run_id ? time(isEarlier ? run.start_time : run.scheduled_time)
+        : h('a', { class: 'link', href: `/runs/${run.run_id}` }, time(run.scheduled_time)),
       isEarlier ? h('span') : drawStatus(statusOf(run)),
       h('span', { class: 'result' },
         !isEarlier && isRepetition(run)
-          && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time, format)),
+          && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time)),
         !isEarlier && drawOwnBody(run, isLast(run)),
-        Number(run.missed) > 1 && h('span', { class: 'mark' }, drawMissed(run, format)),
+        Number(run.missed) > 1 && h('span', { class: 'mark' }, drawMissed(run)),
         run.url_changed && run.status !== 'skipped'
           && h('span', { class: 'mark' }, text.runs.earlierUrl, run.url && `: ${run.url}`),
         run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
         h('span', { class: run.error && run.status !== 'skipped' && !run.dismissed ? 'error' : 'quiet' },
           errorOf(run) ?? (run.end_time ? run.message : null) ?? run.http_status
             ?? (run.cause && textOf(text.cause, run.cause))),
-        run.cause && h('small', {}, ' · ', text.runs.outstandingSince, time(run.outstanding_since, format)),
+        run.cause && h('small', {}, ' · ', text.runs.outstandingSince, time(run.outstanding_since)),
         run.address && !run.error?.includes(run.address) && h('span', { class: 'quiet' }, ' · ', run.address),
         range && h('small', { class: 'narrow-only' }, range),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),

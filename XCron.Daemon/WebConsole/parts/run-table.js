@@ -25,7 +25,7 @@ function drawRun(run, since) {
     h('td', { class: 'time' }, run.run_id ? h('a', { class: 'link', href: `/runs/${run.run_id}` }, when) : when),
     h('td', { class: 'task' }, h('a', { class: 'name', href: `/tasks/${run.task_id}`, title: name }, name)),
     h('td', { class: 'state' }, drawRowStatus(run)),
-    h('td', { class: 'result quiet' }, drawFacts(run, dateAndClock, end), drawNextAttempt(run)),
+    h('td', { class: 'result quiet' }, drawFacts(run, end), drawNextAttempt(run)),
     h('td', { class: 'attempt quiet' }, attempt && [
       h('span', { class: 'wide-only' }, attempt), h('span', { class: 'narrow-only' }, text.task.attempt(attempt)),
     ]),

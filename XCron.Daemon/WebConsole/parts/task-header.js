@@ -9,7 +9,8 @@ import { isPausedByRestore, pause, remove, resume, zoneOf } from './actions.js';
 import { backfill, pauseWithNote, runNow } from './on-demand.js';
 import { drawAction, drawLink } from './remedies.js';
 import {
-  drawLength, drawNextAttempt, drawState, drawStatus, errorOf, holderOf, isHeld, isManual, statusOf, uniqueNameOf,
+  drawLength, drawNextAttempt, drawSchedule, drawState, drawStatus, errorOf, holderOf, isHeld, isManual, statusOf,
+  uniqueNameOf,
 } from './runs.js';
 
 const Repeating = 1;
@@ -30,7 +31,7 @@ export function drawHeader(task, runs, view, drawPause) {
   return h('header', { class: 'title' },
     h('div', {},
       h('h1', {}, task.title ?? uniqueNameOf(task)),
-      h('p', { class: 'quiet' }, task.title && [uniqueNameOf(task), ' · '], scheduleOf(task))),
+      h('p', { class: 'quiet' }, task.title && [uniqueNameOf(task), ' · '], drawSchedule(task))),
     may.operate && drawActions(task, view, isRetrying),
     h('ul', { id: 'summary' },
       drawFact(words.target, h('code', {}, method, ' ', url)),
@@ -40,10 +41,6 @@ export function drawHeader(task, runs, view, drawPause) {
     task.paused && drawPause && h('p', { class: 'warning' }, drawPause(task)),
     task.set && h('p', { class: 'quiet' }, words.managed(task.set)));
 }
-
-/** A time of day has its zone. @param {Task} task */
-const scheduleOf = ({ type, description, timezone, predecessor }) => type !== Repeating ? text.task.once
-  : [description.replace(/[.。]$/, ''), !predecessor && /\d:\d/.test(description) && `, ${timezone}`];
 
 /** @param {string} label @param {Content} value @param {Content} [detail] */
 const drawFact = (label, value, detail) =>

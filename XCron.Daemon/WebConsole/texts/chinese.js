@@ -114,6 +114,7 @@ export const chinese = {
   },
 
   time: {
+    dayOfMessage: day => `${day.getUTCMonth() + 1} 月 ${day.getUTCDate()} 日周${'日一二三四五六'[day.getUTCDay()]}`,
     now: '现在',
     second: '秒',
     minute: '分钟',

@@ -119,6 +119,8 @@ export const english = {
   },
 
   time: {
+    // As the node writes a day in its messages.
+    dayOfMessage: (/** @type {Date} */ day) => day.toUTCString().replace(/, 0?(\d+ \w+).*/, ' $1'),
     now: 'now',
     second: 's',
     minute: 'min',

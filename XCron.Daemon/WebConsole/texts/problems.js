@@ -15,7 +15,6 @@ const english = {
   // These repeat how the node words its messages.
   stoppedInMessage: 'xcron has stopped retrying.',
   answerInMessage: / ?The service said: "(.*)"\./,
-  dayOfMessage: (/** @type {Date} */ day) => day.toUTCString().replace(/, 0?(\d+ \w+).*/, ' $1'),
 };
 
 /** @type {typeof english} */
@@ -31,7 +30,6 @@ const chinese = {
 
   stoppedInMessage: 'xcron 已停止重试。',
   answerInMessage: /服务的回应：“(.*)”。/,
-  dayOfMessage: day => `${day.getUTCMonth() + 1} 月 ${day.getUTCDate()} 日周${'日一二三四五六'[day.getUTCDay()]}`,
 };
 
 export const words = language === 'zh' ? chinese : english;
