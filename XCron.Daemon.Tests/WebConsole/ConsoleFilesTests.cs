@@ -33,10 +33,7 @@ internal sealed partial class ConsoleFilesTests
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
         ["parts/backfill.js", "texts/backfill.js"],
-        [
-            "parts/problems.js", "parts/explanation.js", "parts/explanation.css",
-            "texts/problems.js",
-        ],
+        ["parts/problems.js", "parts/explanation.js", "parts/explanation.css", "texts/problems.js"],
         ["parts/family-actions.js", "texts/family-actions.js"],
         [
             "pages/runs.js", "pages/runs.css", "pages/failures.js", "parts/run-views.js", "parts/run-range.js",

@@ -94,7 +94,7 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
     public async Task The_chart_has_a_scale_and_its_heights_are_in_proportion()
     {
         await CreateAsync("single", """ "type": 2, "format": "+5m" """);
-        var later = DateTimeOffset.UtcNow.AddMinutes(10).ToUnixTimeSeconds();
+        var later = TimeProvider.System.GetUtcNow().AddMinutes(10).ToUnixTimeSeconds();
         for (var order = 0; order < 50; order++)
             await CreateAsync($"order/{order}", $$""" "type": 2, "format": "{{later}}" """);
         var columns = Tab.Page.Locator("#axis rect.due");
