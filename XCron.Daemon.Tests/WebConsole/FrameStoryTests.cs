@@ -17,6 +17,7 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
         for (var number = 10; number < 20; number++)
             await CreateAsync($"order/{number}", "+1h");
         await CreateAsync("order/1", "+1h");
+        Tab.ExpectedError = "404"; // After a pause in typing, no task has exactly that name.
         await Tab.GoToAsync("/cluster");
 
         await SearchAsync("order/1");
@@ -95,9 +96,10 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
         await Tab.Page.Keyboard.PressAsync("Enter");
     }
 
-    private async Task CreateAsync(string name, string format, string title = "A task") => await Server.PostAsync(
+    private async Task CreateAsync(string name, string format, string? title = null) => await Server.PostAsync(
         "/xcron/createTask",
         $$"""
-        {"name":"{{name}}", "title":"{{title}}", "format":"{{format}}", "callback": {"url":"{{Receiver.Url}}"} }
+        {"name":"{{name}}", "title":"{{title ?? name}}", "format":"{{format}}",
+         "callback": {"url":"{{Receiver.Url}}"} }
         """);
 }

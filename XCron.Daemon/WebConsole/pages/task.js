@@ -3,7 +3,7 @@
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { number, text } from '../core/language.js';
-import { redraw, release } from '../core/router.js';
+import { holdStill, redraw, release } from '../core/router.js';
 import { cancel, zoneOf } from '../parts/actions.js';
 import { drawRetryAll, openAttention } from '../parts/attention.js';
 import { drawAdvice } from '../parts/findings.js';
@@ -59,7 +59,7 @@ class TaskPage {
     after: async action => {
       await action;
       await this.refresh('ask');
-      ['runs', 'changes', 'attention', 'problems'].forEach(release);
+      ['runs', 'chart', 'changes', 'attention', 'problems'].forEach(release);
       redraw();
     },
   };
@@ -197,6 +197,10 @@ class TaskPage {
       || known.filter(needsRepair).some((run, place) => place > 0 || Number(run.missed) > 1);
     const showMore = () => this.#runs.ask({ task_id: this.#id, limit: this.#limit *= 2 }, () => release('runs'));
 
+    // The chart must not appear above a button that the reader is about to press.
+    const hasEnoughRuns = known.filter(run => run.start_time).length >= MinRunsInChart;
+    const [showsChart] = holdStill('chart', [hasEnoughRuns], String, 'runs');
+
     /** A time has its buttons in only one place. @param {Run} run @param {boolean} isLast */
     const drawButton = (run, isLast) => !(needsRepair(run) && run.scheduled_time === chosen)
       && drawRunButton(run, isLast && !urgent.some(one => one.scheduled_time === run.scheduled_time), actions);
@@ -207,7 +211,7 @@ class TaskPage {
         may.operate && mayHaveSeveral && urgent.length < 2 && drawRetryAll(task, this.#view)),
       error && h('p', { class: 'error' }, error),
       known.length === 0 && h('p', { class: 'quiet' }, text.task.noRuns),
-      known.filter(run => run.start_time).length >= MinRunsInChart && drawDurations(known),
+      showsChart && drawDurations(known),
       drawRuns('runs', others, { drawButton, chosen, changes: this.#changes?.rows() }),
       data?.next_cursor ? h('button', { class: 'more', onclick: showMore }, text.more)
         : data?.complete === false && !this.#past && [

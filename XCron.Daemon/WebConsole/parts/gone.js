@@ -1,7 +1,7 @@
 // The page of a task that does not exist: what the journal and the history know of it, and what they do not keep.
 
 import { h, loadStyles } from '../core/elements.js';
-import { dateAndClock, number, time } from '../core/language.js';
+import { dateAndClock, number, text, textOf, time } from '../core/language.js';
 import { words as changeWords } from '../texts/changes.js';
 import { words } from '../texts/gone.js';
 import { drawChange, drawNote, drawSubject, whoOf } from './changes.js';
@@ -83,7 +83,7 @@ const zoneIn = ({ format = '', timezone }) => /^\s*@after/i.test(format) ? undef
 /** @param {Fate} fate @param {string} name */
 function drawVerdict({ row, change, deletion, suspects = [], renamed }, name) {
   if (renamed) return h('h2', {}, words.renamed, linkTo(renamed));
-  if (deletion) return drawDeletion(deletion);
+  if (deletion) return [drawDeletion(deletion), row?.status === 'deleted' && drawWork(row)];
   if (!row && !change) {
     return [
       h('h2', {}, words.unknown),
@@ -102,6 +102,9 @@ function drawVerdict({ row, change, deletion, suspects = [], renamed }, name) {
     h('p', { class: 'quiet' }, words.audit),
   ];
 }
+
+/** Whether the service had got the order. @param {PastRun} row */
+const drawWork = ({ work }) => work && h('p', {}, textOf(text.work, work));
 
 /** @param {import('./fate.js').Deletion} deletion */
 const drawDeletion = ({ time: unix, by, user, note, count = 1 }) => [

@@ -7,25 +7,31 @@ import { drawFacts, drawRowStatus, isAct, keyOf, timeOfRow } from './history.js'
 import { drawLength, drawNextAttempt, uniqueNameOf } from './runs.js';
 
 /** @param {(PastRun | Run)[]} runs @param {number} [since] Where the chosen time begins. */
-export const drawRunTable = (runs, since = 0) => h('table', { id: 'all-runs' },
-  h('thead', {}, h('tr', {},
-    Object.entries(words.columns).map(([column, title]) => h('th', { class: column, scope: 'col' }, title)))),
-  h('tbody', {}, runs.map(run => drawRun(/** @type {PastRun & Run} */ (run), since))));
+export function drawRunTable(runs, since = 0) {
+  const succeeded = new Set(runs.filter(run => run.status === 'ok').map(run => run.run_id));
+  const isRepaired = (/** @type {PastRun | Run} */ run) => run.status === 'failed' && succeeded.has(run.run_id);
+  return h('table', { id: 'all-runs' },
+    h('thead', {}, h('tr', {},
+      Object.entries(words.columns).map(([column, title]) => h('th', { class: column, scope: 'col' }, title)))),
+    h('tbody', {}, runs.map(run => drawRun(/** @type {PastRun & Run} */ (run), since, isRepaired(run)))));
+}
 
-/** @param {PastRun & Run} run @param {number} since */
-function drawRun(run, since) {
+/** @param {PastRun & Run} run @param {number} since @param {boolean} isRepaired */
+function drawRun(run, since, isRepaired) {
   const when = time(timeOfRow(run), dateAndClock);
   const name = uniqueNameOf(run);
   const attempt = !isAct(run) && run.attempt > 0 && run.attempt;
 
-  // The end explains why a run from before the chosen time is listed.
-  const reachesIntoRange = run.end_time && Number(timeOfRow(run)) < since;
-  const end = reachesIntoRange && [words.ended, time(run.end_time, dateAndClock)];
+  // Rows are in the order of their ends. So the end explains why an earlier run is listed, and why it stands here.
+  const isBeforeRange = Number(timeOfRow(run)) < since;
+  const wasRetried = Number(attempt) > 1;
+  const end = run.end_time && (isBeforeRange || wasRetried) && [words.ended, time(run.end_time, dateAndClock)];
   return h('tr', { key: keyOf(run) },
     h('td', { class: 'time' }, run.run_id ? h('a', { class: 'link', href: `/runs/${run.run_id}` }, when) : when),
     h('td', { class: 'task' }, h('a', { class: 'name', href: `/tasks/${run.task_id}`, title: name }, name)),
     h('td', { class: 'state' }, drawRowStatus(run)),
-    h('td', { class: 'result quiet' }, drawFacts(run, end), drawNextAttempt(run)),
+    h('td', { class: 'result quiet' },
+      drawFacts(run, end), drawNextAttempt(run), isRepaired && [' · ', h('strong', {}, words.repaired)]),
     h('td', { class: 'attempt quiet' }, attempt && [
       h('span', { class: 'wide-only' }, attempt), h('span', { class: 'narrow-only' }, text.task.attempt(attempt)),
     ]),

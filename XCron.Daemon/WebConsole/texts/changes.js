@@ -31,7 +31,7 @@ const english = {
   none: 'none',
   hidden: 'changed; the value is hidden',
   more: 'Show earlier changes',
-  scope: 'Who changed periodic tasks, queues, calendars and nodes',
+  scope: 'Who changed repeating tasks, queues, calendars and nodes',
   search: 'The beginning of a name',
   nothing: 'No matching changes.',
   noneOfTask: 'The journal has no changes of this task. It does not list one-time tasks.',

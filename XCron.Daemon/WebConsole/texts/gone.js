@@ -23,12 +23,12 @@ const english = {
   incomplete: 'The history is incomplete.',
   journal: 'In the journal',
   definition: 'What it was',
-  target: 'Called',
+  target: 'URL',
   schedule: 'Schedule',
   keptTitle: 'What xcron keeps of a task',
   kept: [
     'The history has the times and results of its runs, by default for 30 days. The journal has who changed or '
-      + 'deleted a periodic task.',
+      + 'deleted a repeating task.',
     'Neither has responses, logs or the values of headers.',
   ],
   manual: 'About the history and the journal',
@@ -55,7 +55,7 @@ const chinese = {
   incomplete: '历史记录不完整。',
   journal: '变更记录',
   definition: '任务信息',
-  target: '调用',
+  target: 'URL',
   schedule: '调度',
   keptTitle: 'xcron 保留任务的哪些信息',
   kept: [

@@ -6,7 +6,8 @@ const english = {
   retryTitle: (what = '') => `Retry a run of ${what}?`,
   tryNowTitle: (what = '') => `Try ${what} now?`,
   retry: (time = '') => `This sends 1 run again, for ${time}. `
-    + 'It keeps its run id, so a service that checks the id does not repeat what it has done.',
+    + 'It keeps its run id, so a service that checks the id does not repeat what it has done. '
+    + 'It has the settings that the task has now, such as its headers.',
   newUrl: ' It goes to the current URL of the task, which has changed since.',
   ownBody: ' It has its own body again, not that of the task.',
   makeUpTitle: (what = '') => `Send a skipped run of ${what}?`,
@@ -40,7 +41,8 @@ const english = {
 const chinese = {
   retryTitle: what => `重试 ${what}？`,
   tryNowTitle: what => `立即尝试 ${what}？`,
-  retry: time => `将再次发送 1 次执行，计划时间为 ${time}。执行 ID 不变，按 ID 去重的服务不会重做已完成的部分。`,
+  retry: time => `将再次发送 1 次执行，计划时间为 ${time}。执行 ID 不变，按 ID 去重的服务不会重做已完成的部分。`
+    + '它使用任务现在的设置，例如请求头。',
   newUrl: '任务的 URL 已经改过，这次会发往现在的 URL。',
   ownBody: '它仍使用自己单独的请求体，而不是任务的请求体。',
   makeUpTitle: what => `发送 ${what} 被跳过的执行？`,
