@@ -42,7 +42,7 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
         await Expect(Heading).ToHaveTextAsync("Queues");
 
         await SearchAsync(runId);
-        await Tab.Page.WaitForURLAsync($"**/runs/{runId}");
+        await Expect(Tab.Page).ToHaveURLAsync($"/runs/{runId}");
     }
 
     [Test]

@@ -135,7 +135,7 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
             return true;
         if (run.HasOwnBody != earlier.HasOwnBody)
             return false;
-        var laterTimeCounts = task.Ledger is { Terms.OnlyLatest: true } && !run.HasOwnBody;
+        var laterTimeCounts = task.Definition.Watch.OnlyLatest && !run.HasOwnBody;
         return run.ScheduledMs == earlier.ScheduledMs || (laterTimeCounts && run.ScheduledMs > earlier.ScheduledMs);
     }
 
