@@ -18,7 +18,7 @@ export const text = language === 'zh' ? chinese : english;
 export const textOf = (texts, word) => texts[word];
 
 /** For Intl: the reader's own English or Chinese, so that dates look as everywhere else on this machine. */
-export const locale = navigator.languages.find(tag => tag.toLowerCase().startsWith(language)) ?? language;
+const locale = navigator.languages.find(tag => tag.toLowerCase().startsWith(language)) ?? language;
 
 export function switchLanguage() {
   localStorage.setItem(Choice, otherLanguage);

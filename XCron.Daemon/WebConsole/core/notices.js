@@ -64,6 +64,13 @@ export function drawNotices(lasting) {
  * @property {string} [option] The label of a checkbox.
  */
 
+/** Shows a dialog in front of the page, and removes it when it closes. @param {HTMLDialogElement} dialog */
+export function showDialog(dialog) {
+  dialog.addEventListener('close', () => dialog.remove());
+  document.documentElement.append(dialog);
+  dialog.showModal();
+}
+
 /**
  * Asks before something that cannot be undone.
  * @param {Prompt | (() => Prompt)} prompt A function is asked again after each edit of the prompt's fields.
@@ -75,11 +82,9 @@ export function askFirst(prompt) {
   const draw = () => render(dialog, drawPrompt(prompt instanceof Function ? prompt() : prompt, () => dialog.close()));
   dialog.oninput = dialog.onchange = draw;
   draw();
-  document.documentElement.append(dialog);
-  dialog.showModal();
+  showDialog(dialog);
   return new Promise(resolve =>
     dialog.addEventListener('close', () => {
-      dialog.remove();
       resolve({
         choice: dialog.returnValue,
         note: /** @type {HTMLInputElement | null} */ (dialog.querySelector('[name=note]'))?.value.trim() ?? '',

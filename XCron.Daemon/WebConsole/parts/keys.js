@@ -3,6 +3,7 @@
 import { may } from '../core/api.js';
 import { h, render } from '../core/elements.js';
 import { text } from '../core/language.js';
+import { showDialog } from '../core/notices.js';
 import { navigate } from '../core/router.js';
 import { words } from '../texts/frame.js';
 
@@ -39,11 +40,9 @@ function listKeys() {
   ];
   const dialog = document.createElement('dialog');
   dialog.setAttribute('aria-label', words.keys);
-  dialog.onclose = () => dialog.remove();
   render(dialog, h('form', { method: 'dialog' },
     h('h2', {}, words.keys),
     h('dl', { class: 'keys' }, keys.map(([key, effect]) => [h('dt', {}, h('kbd', {}, key)), h('dd', {}, effect)])),
     h('div', { class: 'buttons' }, h('button', {}, text.close))));
-  document.documentElement.append(dialog);
-  dialog.showModal();
+  showDialog(dialog);
 }

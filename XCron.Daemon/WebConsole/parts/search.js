@@ -2,6 +2,7 @@
 
 import { ApiError, get } from '../core/api.js';
 import { h, render } from '../core/elements.js';
+import { showDialog } from '../core/notices.js';
 import { navigate } from '../core/router.js';
 import { words } from '../texts/frame.js';
 
@@ -39,11 +40,9 @@ class SearchDialog {
     const dialog = this.#dialog;
     dialog.className = 'search';
     dialog.setAttribute('aria-label', words.search);
-    dialog.onclose = () => dialog.remove();
     dialog.onclick = event => event.target === dialog && dialog.close();
     this.#draw();
-    document.documentElement.append(dialog);
-    dialog.showModal();
+    showDialog(dialog);
   }
 
   /** @returns {Result[]} The best first. */
