@@ -92,7 +92,7 @@ internal static partial class Mistakes
 
         // In "get tasks -l env=prod", the options are those of another command.
         if (RefuseOptions(parsed) is { } refusal)
-            return CommandGuesses.AdviceFor(parsed) is { } meant ? $"that is another command here; {meant}" : refusal;
+            return CommandGuesses.AdviceFor(parsed) is { } meant ? $"another command does that; {meant}" : refusal;
 
         var extra = parsed.UnmatchedTokens.Select(UrlSecrets.Hide).FirstOrDefault();
         if (extra is null)

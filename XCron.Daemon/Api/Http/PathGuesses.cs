@@ -28,7 +28,7 @@ internal static partial class PathGuesses
         return new ApiError(ApiCode.NoSuchPath, GuessRefusals.NoSuchPath(advice ?? AllPaths));
     }
 
-    /// <summary>Names the fields or parameters of a call. Who has guessed its path would guess these next.</summary>
+    /// <summary>Names the fields or parameters of a call, so that the user need not guess them too.</summary>
     public static Wording InputsOf(ApiCall call)
     {
         var body = call.Binding?.Body;

@@ -13,7 +13,7 @@ const english = {
   between: 'Between two times',
   from: 'From',
   to: 'To',
-  scope: 'Also runs that were due earlier, and still went on at that time.',
+  scope: 'Earlier runs are listed too, if they had not ended when this range began.',
   needsBoth: 'Enter both a date and a time of day.',
   reversed: '“From” is later than “To”.',
   unreadable: (written = '') => `“${written}” in the address is not a time with a zone, such as 2027-01-04T08:00:00Z.`,
