@@ -40,6 +40,45 @@ internal sealed class ClusterNodeTests
         Assert.That(SeatFile.Load(disk).Loss, Is.EqualTo(SeatLoss.Outdated));
     }
 
+    // The rules of a host read the members from Node. A single node that has moved admits itself within milliseconds.
+    [Test]
+    public async Task The_loops_ask_the_rules_only_when_the_node_is_there(CancellationToken cancellation)
+    {
+        using var folder = new TemporaryDirectory();
+        var options = Options with { Directory = folder.Path };
+        await using (var first = ClusterNode.Open(options))
+            await first.StartAsync(new SumMachine(), cancellationToken: cancellation);
+        await using var moved = ClusterNode.Open(options with { Address = "127.0.0.1:2" });
+        var rules = new WatchingRules(moved);
+
+        await moved.StartAsync(new SumMachine(), rules, cancellation);
+        await rules.Arrival.Task.WaitAsync(cancellation);
+
+        Assert.That(rules.WasAskedWithoutNode, Is.False);
+    }
+
+    private sealed class WatchingRules(ClusterNode cluster) : ClusterRules
+    {
+        public TaskCompletionSource Arrival { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool WasAskedWithoutNode { get; private set; }
+
+        public override ReadOnlyMemory<byte> AdmissionKey
+        {
+            get
+            {
+                WasAskedWithoutNode |= cluster.Node is null;
+                return default;
+            }
+        }
+
+        public override void Arrived(MemberArrival arrival)
+        {
+            WasAskedWithoutNode |= cluster.Node is null;
+            Arrival.TrySetResult();
+        }
+    }
+
     private sealed class BrokenRules : ClusterRules
     {
         public override bool IsEmpty => throw new FormatException();

@@ -38,9 +38,9 @@ public sealed class ClusterNode : IAsyncDisposable
     // Set by the start, in this order. The dispose waits for the start, and requests read the volatile ones.
     private volatile RaftDirectory? _directory;
     private volatile MemberStation? _station;
+    private volatile RaftNode? _node;
     private Meter? _gauges;
     private Task _loops = Task.CompletedTask;
-    private volatile RaftNode? _node;
 
     /// <summary>Reads nothing, so that a container can create it even if the directory is damaged.</summary>
     internal ClusterNode(ClusterOptions options, ILoggerFactory? loggers)
@@ -67,7 +67,7 @@ public sealed class ClusterNode : IAsyncDisposable
     public string? WhyNotReady =>
         _stopping.IsCancellationRequested || Completion.IsCompleted || _node?.Completion.IsCompleted == true
             ? "the node has stopped"
-            : _station is { } station ? station.WhyNotReady(_node?.Status) : "starting";
+            : _station is { } station ? station.WhyNotReady(StatusAfterStart) : "starting";
 
     /// <summary>
     /// Not null while a node that first ran alone does not know whether it keeps its cluster. If you override <see
@@ -108,6 +108,9 @@ public sealed class ClusterNode : IAsyncDisposable
 
     internal ServerServiceDefinition[] Services =>
         [_transport.Service, ClusterPeer.BindService(new MemberService(_options.Secrets, () => Answering))];
+
+    /// <summary>Null until the loops run too, because they check whether this node may take part.</summary>
+    private RaftStatus? StatusAfterStart => _started.Task.IsCompleted ? _node?.Status : null;
 
     private MemberStation Station => _station ?? throw new InvalidOperationException("The node has not started.");
 
@@ -260,6 +263,9 @@ public sealed class ClusterNode : IAsyncDisposable
             var node = await RaftNode.StartNodeAsync(
                 directory, _options.Raft, start.StateMachine, start.Transport, _logger, start.EnsuresEmptyState,
                 either.Token).ConfigureAwait(false);
+
+            // Before the loops, because they ask the rules at once, and those may read Node.
+            _node = node;
             var access = new NodeAccess(node, start.Transport, directory.InitialMembership!.Epoch);
             _gauges = NodeGauges.Observe(() => node.Status);
             Task[] loops = [.. Station.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
@@ -267,7 +273,6 @@ public sealed class ClusterNode : IAsyncDisposable
             _loops = SuperviseAsync(node, [.. loops, raising]);
             if (formed is not null)
                 Station.WarnOfNewPeers(formed, access.Membership);
-            _node = node;
         }
         catch (Exception failure) when (!cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
         {
