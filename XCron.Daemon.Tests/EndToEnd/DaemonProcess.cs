@@ -210,7 +210,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
     private Process Launch(string[] arguments)
     {
         string[] limit = MostFiles is { } most ? ["prlimit", $"--nofile={most}:{most}"] : [];
-        string[] command = [.. limit, .. Program, .. arguments, "--bind", Host];
+        string[] command = [.. limit, .. Capabilities.Without(Program), .. arguments, "--bind", Host];
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,

@@ -7,6 +7,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [Category("Slow")]
 [Category("Release")]
+[Category("Root")]
 internal sealed class FullDiskTests : DaemonFixture
 {
     private const int Orders = 20;

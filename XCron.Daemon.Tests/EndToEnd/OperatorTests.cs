@@ -151,6 +151,7 @@ internal sealed class OperatorTests : DaemonFixture
     [Test]
     [Platform("Linux")]
     [Category("Release")]
+    [Category("Root")]
     public async Task A_check_reads_the_certificates_as_a_user_without_a_home_and_starts_nothing()
     {
         using var authority = TestAuthority.Create(_folder.FullName, "own");

@@ -11,6 +11,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [NonParallelizable]
 [Category("Slow")]
 [Category("Release")]
+[Category("Root")]
 internal sealed class PodsTests : DaemonFixture
 {
     private const int Pods = 3;

@@ -68,11 +68,14 @@ internal sealed class RollingRestartTests : DaemonFixture
                 await FinishAsync(stream, request);
         }));
         await Eventually.HoldsAsync(() => Task.FromResult(answers.Count > 100), () => node.Output);
+        var status = await File.ReadAllTextAsync($"/proc/{node.ProcessId}/status");
         var stopping = node.StopAsync(Eventually.Limit);
         await calling;
         await FinishAsync(slow, request[^1..]);
 
         Assert.That(await stopping, Is.Zero);
+        Assert.That(status, Does.Contain("CapEff:\t0000000000000000"));
+        Assert.That(node.Output, Does.Not.Contain("cannot keep new connections out"));
         Assert.That(answers.Where(static answer => !answer.Contains("\"code\":0,")), Is.Empty);
 
         async Task FinishAsync(Stream stream, byte[] bytes)

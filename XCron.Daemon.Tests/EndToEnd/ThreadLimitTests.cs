@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [Category("Slow")]
 [Category("Release")]
+[Category("Root")]
 internal sealed class ThreadLimitTests : DaemonFixture
 {
     private const int Tasks = 500;

@@ -150,8 +150,8 @@ internal sealed class ServerNode : IAsyncDisposable
 
     private void Start(bool withClock, string? lastWords)
     {
-        var arguments = _command.ArgumentsOf(this);
-        var start = new ProcessStartInfo(_command.Program, arguments)
+        var command = Capabilities.Without([_command.Program, .. _command.ArgumentsOf(this)]);
+        var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

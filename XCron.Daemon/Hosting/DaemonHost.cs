@@ -56,7 +56,8 @@ internal static class DaemonHost
             (int)Math.Min(FileDescriptors.ForPeers, MemoryShares.PeerConnections));
         builder.Services.AddSingleton(services => new ClientPort(
             services.GetServices<ConnectionLimit>().First(limit => limit.Port == options.Get(Settings.HttpPort)),
-            TimeProvider.System));
+            TimeProvider.System,
+            services.GetRequiredService<ILoggerFactory>().CreateLogger(DaemonTrace.Category)));
         builder.Services.AddOptions<SocketTransportOptions>()
             .Configure<ClientPort>(static (sockets, clients) => sockets.CreateBoundListenSocket = clients.Bind);
 

@@ -112,6 +112,11 @@ internal static partial class DaemonTrace
         + "more, raise the limit of open files (ulimit -Hn, LimitNOFILE) or of memory")]
     public static partial void ConnectionsRefused(this ILogger logger, string port, int most);
 
+    [LoggerMessage(174, LogLevel.Warning,
+        "This system cannot keep new connections out while the http port closes, so a request that arrives now may "
+        + "get no response. Before a stop, take the node out of your load balancer, or let that ask /readyz")]
+    public static partial void PortClosesAbruptly(this ILogger logger);
+
     [LoggerMessage(140, LogLevel.Warning,
         "Tasks use {Share:P0} of their memory limit of {Limit} bytes (max_task_memory_bytes of {Member}). From 90 % "
         + "on, finished tasks are removed early. At 100 %, creates are rejected")]
