@@ -8,6 +8,8 @@ export DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 MSBUILDDISABLENODEREUSE=1 MSBUILDTERM
 export FailOnAdvisories=true
 # The compilers are faster without profiling.
 export DOTNET_TieredPGO=0
+# Debian puts nginx and haproxy there, and leaves it out of the path of an ordinary user.
+PATH="$PATH:/usr/sbin"
 
 # The limit ends tests that hang.
 max_test_seconds=1500
@@ -62,38 +64,52 @@ step() {
   return 1
 }
 
-# install_packages NAME...: installs Debian packages, if it has the permission.
+# as_root COMMAND...: never asks for a password.
+as_root() {
+  if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo -n "$@"; fi
+}
+
+# install_packages NAME...: installs those Debian packages that are missing, if it has the permission.
 install_packages() {
-  local as_root=()
-  if [ "$#" -eq 0 ]; then return; fi
-  if [ "$(id -u)" -ne 0 ]; then as_root=(sudo -n); fi
-  if ! command -v apt-get > /dev/null || ! "${as_root[@]}" true 2> /dev/null; then
-    echo "$*: missing, and there is no apt-get or no right to use it."
+  local package missing=()
+  for package in "$@"; do
+    dpkg -s "$package" > /dev/null 2>&1 || missing+=("$package")
+  done
+  if [ "${#missing[@]}" -eq 0 ]; then return; fi
+  if ! command -v apt-get > /dev/null || ! as_root true 2> /dev/null; then
+    echo "${missing[*]}: missing, and there is no apt-get or no right to use it."
     return
   fi
-  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -qq || true
-  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y -qq --no-install-recommends "$@" > /dev/null \
-    || echo "apt-get could not install $*."
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get update -qq || true
+  as_root env DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y -qq --no-install-recommends "${missing[@]}" > /dev/null \
+    || echo "apt-get could not install ${missing[*]}."
 }
 
 # install_tools COMMAND...: installs the packages of those commands that are missing.
 install_tools() {
   local tool missing=()
   for tool in "$@"; do
-    command -v "$tool" > /dev/null || missing+=("${tool/#go/golang-go}")
+    if command -v "$tool" > /dev/null; then continue; fi
+    case "$tool" in
+      bwrap) missing+=(bubblewrap) ;;
+      cc) missing+=(gcc libc6-dev) ;;
+      go) missing+=(golang-go) ;;
+      ip) missing+=(iproute2) ;;
+      javac) missing+=(default-jdk-headless) ;;
+      ps) missing+=(procps) ;;
+      *) missing+=("$tool") ;;
+    esac
   done
-  install_packages "${missing[@]}"
+  if [ "${#missing[@]}" -gt 0 ]; then install_packages "${missing[@]}"; fi
 }
 
 # Installs what .ci/java needs.
 install_java() {
-  local package missing=()
-  command -v javac > /dev/null || missing+=(default-jdk-headless)
-  for package in $(bash .ci/java --packages); do
-    dpkg -s "$package" > /dev/null 2>&1 || missing+=("$package")
-  done
-  install_packages "${missing[@]}"
+  local packages
+  read -r -a packages < <(bash .ci/java --packages)
+  install_tools javac
+  install_packages "${packages[@]}"
 }
 
 # A provider of OpenID Connect and a mail server, for the tests in XCron.Daemon.Tests/Peers.
