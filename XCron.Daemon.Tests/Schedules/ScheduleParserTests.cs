@@ -171,12 +171,13 @@ internal sealed class ScheduleParserTests
     [TestCase("right/UTC", "IANA")]
     [TestCase("posix/Asia/Shanghai", "perhaps Asia/Shanghai")]
     [TestCase("localtime", "such as")]
+    [TestCase("LocalTime", "such as")]
     [TestCase("Local", "such as")]
     [TestCase("+08:00", "perhaps Asia/Shanghai")]
     [TestCase("CST-8", "such as")]
     public void An_unknown_zone_is_refused_with_a_near_one_if_there_is_any(string timezone, string hint)
     {
-        var parsed = ScheduleParser.Parse("0 1 * * *", timezone, 0);
+        var parsed = ScheduleParser.RefuseZoneIfNew(timezone) ?? ScheduleParser.Parse("0 1 * * *", timezone, 0);
 
         Assert.That(parsed, Is.TypeOf<ScheduleParse.UnknownTimezone>());
         var refused = (ScheduleParse.UnknownTimezone)parsed;

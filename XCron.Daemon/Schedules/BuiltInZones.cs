@@ -4,8 +4,8 @@ using NodaTime.TimeZones;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>
-/// The copy of the IANA database in the library Noda Time, for zones that the machine has no file for. It is unpacked
-/// on first use, so a machine with time zone files does not pay for it.
+/// The copy of the IANA database in the library Noda Time, for the spelling of names, and for zones that the machine
+/// has no file for. It is unpacked on first use.
 /// </summary>
 internal static class BuiltInZones
 {

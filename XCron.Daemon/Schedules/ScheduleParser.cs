@@ -28,7 +28,7 @@ internal static partial class ScheduleParser
 
         var rest = expression.AsSpan().Trim(Spaces);
         var prefix = TakeZonePrefix(ref rest);
-        var timezone = prefix.IsEmpty ? defaultTimezone : prefix[(prefix.IndexOf('=') + 1)..].ToString();
+        var timezone = prefix.IsEmpty ? defaultTimezone : ZoneOf(prefix);
         return ZoneCatalog.TryFind(timezone, out var zone)
             ? Parse(rest, zone, startUnixMs, prefix)
             : RefuseTimezone(timezone);
@@ -73,6 +73,18 @@ internal static partial class ScheduleParser
         expression.Contains('?') && FindAmbiguity(expression) is { Verdict: Verdict.RefusedIfNew } ambiguity
             ? ambiguity.Refusal
             : null;
+
+    /// <summary>Refuses a zone in the wrong case, which only tasks that already have it may keep.</summary>
+    public static UnknownTimezone? RefuseZoneIfNew(string timezone) =>
+        ZoneCatalog.IsInWrongCase(timezone) ? RefuseTimezone(timezone) : null;
+
+    /// <summary>The same for a zone with which the expression begins.</summary>
+    public static UnknownTimezone? RefusePrefixIfNew(string expression)
+    {
+        var rest = expression.AsSpan().Trim(Spaces);
+        var prefix = TakeZonePrefix(ref rest);
+        return prefix.IsEmpty ? null : RefuseZoneIfNew(ZoneOf(prefix));
+    }
 
     /// <summary>Returns whether the expression begins with a time zone.</summary>
     public static bool NamesTimezone(string expression)
@@ -132,6 +144,8 @@ internal static partial class ScheduleParser
 
     public static string[] WordsOf(ReadOnlySpan<char> text) =>
         text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
+
+    private static string ZoneOf(ReadOnlySpan<char> prefix) => prefix[(prefix.IndexOf('=') + 1)..].ToString();
 
     private static ScheduleParse ParseForm(
         ReadOnlySpan<char> rest, Zone zone, long startUnixMs, ReadOnlySpan<char> prefix)

@@ -40,6 +40,9 @@ internal sealed partial class Zone
     /// <summary>The rules as they are now. One computation must use one clock from beginning to end.</summary>
     public ZoneClock Clock => _clock;
 
+    /// <summary>Returns whether the name itself states the offset, as UTC and Etc/GMT-8 do.</summary>
+    public static bool HasFixedOffset(string timezone) => FixedOffsetOf(timezone) is not null;
+
     /// <summary>Returns null if there is no such zone.</summary>
     public static Zone? Open(string timezone, string directory)
     {

@@ -13,31 +13,38 @@ internal static partial class ZoneCatalog
         Environment.GetEnvironmentVariable("TZDIR") is { Length: > 0 } given ? given : "/usr/share/zoneinfo";
 
     // Bounded, because it contains only existing zones.
-    private static readonly ConcurrentDictionary<string, Zone> Zones = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, Zone> Zones = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The zones that have been found so far.</summary>
     public static IEnumerable<Zone> InUse => Zones.Values;
 
+    /// <summary>
+    /// Ignores the case of the name on every system, because a node on macOS may have stored "asia/shanghai". For a
+    /// name that a user has just written, also see <see cref="IsInWrongCase"/>.
+    /// </summary>
     public static bool TryFind(string timezone, [NotNullWhen(true)] out Zone? zone)
     {
         if (Zones.TryGetValue(timezone, out zone))
             return true;
-        if (!IsIanaName(timezone) || Zone.Open(timezone, Directory) is not { } opened)
+        if (!IsIanaName(timezone) || SpellingOf(timezone) is not { } name)
             return false;
-        zone = Zones.GetOrAdd(timezone, opened);
+        if (Zone.Open(name, Directory) is not { } opened)
+            return false;
+        zone = Zones.GetOrAdd(name, opened);
         return true;
     }
 
+    /// <summary>Nodes before 0.10 on Linux, and most other programs, would not find the zone by such a name.</summary>
+    public static bool IsInWrongCase(string timezone) => TryFind(timezone, out var zone) && zone.Timezone != timezone;
+
     /// <summary>
-    /// Returns the zone that a setting or the machine names; null if there is none. Such names can also be "utc", have
-    /// the prefix "posix/", or be those of Windows.
+    /// Returns the zone that a setting or the machine names; null if there is none. Such names can also have the
+    /// prefix "posix/", or be those of Windows.
     /// </summary>
     public static Zone? FindConfigured(string name)
     {
         const string Posix = "posix/";
-        if (name.Equals("utc", StringComparison.OrdinalIgnoreCase))
-            name = "UTC";
-        else if (name.StartsWith(Posix, StringComparison.Ordinal))
+        if (name.StartsWith(Posix, StringComparison.Ordinal))
             name = name[Posix.Length..];
         else if (OperatingSystem.IsWindows())
             name = BuiltInZones.OfWindowsName(name) ?? name;
@@ -63,8 +70,30 @@ internal static partial class ZoneCatalog
         var written = timezone.Replace(' ', '_');
         var city = written[(written.LastIndexOf('/') + 1)..];
         return BuiltInZones.OfWindowsName(timezone)
-            ?? BuiltInZones.Names.FirstOrDefault(name => name.Equals(written, StringComparison.OrdinalIgnoreCase))
+            ?? (TryFind(written, out var zone) ? zone.Timezone : null)
             ?? BuiltInZones.Names.FirstOrDefault(name => name.EndsWith($"/{city}", StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>
+    /// Returns the name in its right case, or null. That a file opens proves nothing where file names ignore case. The
+    /// files are listed only for a zone that is newer than the built-in ones.
+    /// </summary>
+    private static string? SpellingOf(string timezone)
+    {
+        if (Zone.HasFixedOffset(timezone))
+            return timezone;
+        if (BuiltInZones.Names.FirstOrDefault(IsSame) is { } builtIn)
+            return builtIn;
+        if (!File.Exists(Path.Combine(Directory, timezone)))
+            return null;
+
+        const int MaxDepth = 3;
+        var everyFile = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = MaxDepth };
+        return System.IO.Directory.EnumerateFiles(Directory, "*", everyFile)
+            .Select(static file => Path.GetRelativePath(Directory, file).Replace('\\', '/'))
+            .FirstOrDefault(IsSame);
+
+        bool IsSame(string name) => name.Equals(timezone, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>
@@ -99,12 +128,8 @@ internal static partial class ZoneCatalog
     {
         // These depend on the settings of this machine, or count leap seconds, so other nodes could compute different
         // times.
-        if (timezone.Length is 0 or > LongestName || timezone is "localtime" or "posixrules"
-            || timezone.StartsWith("right/", StringComparison.Ordinal)
-            || timezone.StartsWith("posix/", StringComparison.Ordinal))
-        {
+        if (timezone.Length is 0 or > LongestName || OfThisMachine().IsMatch(timezone))
             return false;
-        }
 
         var before = '/';
         foreach (var letter in timezone)
@@ -119,6 +144,9 @@ internal static partial class ZoneCatalog
 
         return before != '/';
     }
+
+    [GeneratedRegex("^(localtime$|posixrules$|right/|posix/)", RegexOptions.IgnoreCase)]
+    private static partial Regex OfThisMachine();
 
     [GeneratedRegex(
         "^(UTC|GMT)? ?(?<sign>[+-])(?<hours>[0-9]{1,2}?):?(?<minutes>[0-9]{2})?$", RegexOptions.IgnoreCase)]

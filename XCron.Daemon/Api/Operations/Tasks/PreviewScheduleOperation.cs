@@ -75,7 +75,9 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
 
         var format = values[Format]!;
         var timezone = values[Timezone] ?? settings.DefaultTimezone;
-        var parse = ScheduleParser.Parse(format, timezone, afterMs);
+        var parse = ScheduleParser.RefuseZoneIfNew(timezone)
+            ?? ScheduleParser.RefusePrefixIfNew(format)
+            ?? ScheduleParser.Parse(format, timezone, afterMs);
         var ambiguity = parse is ScheduleParse.UnknownTimezone ? null : ScheduleParser.FindAmbiguity(format);
 
         // The preview treats the expression as that of a new task, so RefusedIfNew refuses it too.

@@ -118,10 +118,13 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 
         // The same interval in other words or in another zone moves no run, but its zone must be checked.
         var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
-        if (!change.MovesRuns && !task.IsOneShot && (hasNewFormat || !task.IsSame(TaskFields.Timezone, in before)))
+        var hasNewZone = !task.IsSame(TaskFields.Timezone, in before);
+        if (!change.MovesRuns && !task.IsOneShot && (hasNewFormat || hasNewZone))
             error ??= CheckKeptSchedule(ref task, record);
         if (hasNewFormat)
             error ??= TaskValidator.CheckNewFormat(in task);
+        if (hasNewZone)
+            error ??= validator.CheckNewZone(in task);
         return error;
     }
 

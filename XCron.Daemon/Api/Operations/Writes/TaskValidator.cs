@@ -63,14 +63,24 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
         Complete(ref task, nowMs)
         ?? CheckNewFormat(in task)
+        ?? CheckNewZone(in task)
         ?? state.Guard?.RefuseTask(task.Encode())
         ?? CheckRepeatedBeforeUpgrade(in task);
 
     /// <summary>Refuses an expression that existing tasks may keep, but that no task may newly get.</summary>
-    public static ApiError? CheckNewFormat(in TaskDraft task) =>
-        !task.IsOneShot && ScheduleParser.RefuseIfNew(task.Text(TaskFields.Format)) is { } refusal
-            ? Refusal(refusal) with { MayBeRepeatedCreate = true }
-            : null;
+    public static ApiError? CheckNewFormat(in TaskDraft task)
+    {
+        if (task.IsOneShot)
+            return null;
+        var format = task.Text(TaskFields.Format);
+        return RefusalOfNew(ScheduleParser.RefuseIfNew(format))
+            ?? RefusalOfNew(ScheduleParser.RefusePrefixIfNew(format));
+    }
+
+    /// <summary>The same for the field timezone.</summary>
+    public ApiError? CheckNewZone(in TaskDraft task) => task.IsSet(TaskFields.Timezone)
+        ? RefusalOfNew(ScheduleParser.RefuseZoneIfNew(_timezones.Of(task.Bytes(TaskFields.Timezone))))
+        : null;
 
     /// <summary>Completes the fields of a task that may have existed before. Returns the error, or null.</summary>
     /// <param name="nowMs">Times before this have passed.</param>
@@ -163,6 +173,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         return null;
     }
 
+    private static ApiError? RefusalOfNew(ScheduleParse.Refusal? refusal) =>
+        refusal is null ? null : Refusal(refusal) with { MayBeRepeatedCreate = true };
+
     /// <summary>The zone in the field timezone or in the expression, or null if the task names none.</summary>
     private static string? NamedZone(in TaskDraft task, long nowMs)
     {
@@ -230,7 +243,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             return TaskTypes.ExplainSchedule(Refusal(parse), task.Text(TaskFields.Format));
         if (!task.Has(TaskFields.Timezone))
             task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
-        else if (parsed.Timezone != timezone)
+        else if (!parsed.Timezone.Equals(timezone, StringComparison.OrdinalIgnoreCase))
             return TwoZones(timezone, parsed.Timezone);
         if (TaskCalendar.Check(in task, parsed.Schedule, out var terms) is { } wrong)
             return wrong;

@@ -23,7 +23,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     // The old rules of the zones that may still have tasks to move.
-    private readonly Dictionary<string, (ZoneClock Old, Zone Zone)> _changed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (ZoneClock Old, Zone Zone)> _changed = new(StringComparer.OrdinalIgnoreCase);
 
     public async Task RunAsync(CancellationToken stopping)
     {
