@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -11,6 +12,7 @@ namespace XCron.Daemon.Tests.Api;
 internal sealed partial class ExactOpenApiTests
 {
     private static readonly JsonNode Document = JsonNode.Parse(OpenApiDocument.Write("1", isExact: true))!;
+    private static readonly ConcurrentDictionary<string, JsonSchema> Schemas = [];
 
     [Test]
     public void Every_request_of_the_manual_is_valid()
@@ -78,6 +80,18 @@ internal sealed partial class ExactOpenApiTests
     }
 
     [Test]
+    public void Each_object_is_a_component_with_the_name_of_its_place()
+    {
+        var components = Document["components"]!["schemas"]!.AsObject();
+        var objects = Regex.Count(Document.ToJsonString(), "\"properties\":\\{");
+
+        Assert.That(objects, Is.EqualTo(components.Count(static one => one.Value!["properties"] is not null)));
+        Assert.That(
+            components.Select(static one => one.Key),
+            Is.SupersetOf((string[])["CreateTaskRequest", "CreateTaskRequestCallback", "CreateTaskResponse", "Task"]));
+    }
+
+    [Test]
     public void Version_1_keeps_its_simple_types() => Assert.That(
         Regex.Count(Encoding.UTF8.GetString(OpenApiDocument.Write("1")), "\"(oneOf|enum|minimum|pattern)\":"), Is.Zero);
 
@@ -98,8 +112,12 @@ internal sealed partial class ExactOpenApiTests
 
     private static bool IsValid(string call, string body) => SchemaOf(call).Evaluate(JsonNode.Parse(body)).IsValid;
 
-    private static JsonSchema SchemaOf(string call) => JsonSchema.FromText(
-        Document["paths"]![$"/xcron/{call}"]!["post"]!["requestBody"]!["content"]![0]!["schema"]!.ToJsonString());
+    private static JsonSchema SchemaOf(string call) => Schemas.GetOrAdd(call, static call =>
+    {
+        var body = Document["paths"]![$"/xcron/{call}"]!["post"]!["requestBody"]!["content"]![0]!["schema"]!;
+        var schema = $$"""{"allOf": [{{body}}], "$defs": {{Document["components"]!["schemas"]}} }""";
+        return JsonSchema.FromText(schema.Replace("#/components/schemas/", "#/$defs/"));
+    });
 
     [GeneratedRegex(@"/xcron/(?<call>\w+)([^\n]|\\\n)*? -d '(?<body>\{[^']*)'")]
     private static partial Regex Request();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
@@ -23,6 +24,7 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
           </PropertyGroup>
           <ItemGroup>
             <PackageReference Include="Microsoft.Kiota.Bundle" Version="2.1.2" />
+            <PackageReference Include="Newtonsoft.Json" Version="13.0.4" />
           </ItemGroup>
         </Project>
         """;
@@ -42,6 +44,17 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
         var found = await xcron.QueryTask.GetAsync(ask => ask.QueryParameters.TaskId = id);
         var deleted = await xcron.DeleteTask.PostAsync(new() { TaskId = id });
         Console.WriteLine($"{found!.Data!.Callback!.Url} {found.Data.Retry!.MaxAttempts} {deleted!.Data!.Running}");
+        """;
+
+    private const string NSwagProgram = """
+        using Shop;
+
+        var xcron = new XCronApi(new HttpClient()) { BaseUrl = args[0] };
+        var callback = new CreateTaskRequestCallback { Url = "http://127.0.0.1:1/settle" };
+        var created = await xcron.CreateTaskAsync(new CreateTaskRequest { Format = "+1h", Callback = callback });
+        var found = await xcron.QueryTaskAsync(created.Data.Task_id, null, null);
+        var deleted = await xcron.DeleteTaskAsync(new DeleteTaskRequest { Task_id = created.Data.Task_id });
+        Console.WriteLine($"{found.Data.Callback.Url} {found.Data.Retry.Max_attempts} {deleted.Data.Running}");
         """;
 
     private const string TypeScriptProgram = """
@@ -110,6 +123,23 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
         var output = await RunAsync("dotnet", "run", "--project", _folder, "--", _daemon.HttpAddress);
 
         Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 5 False\n"));
+    }
+
+    [Test]
+    public async Task A_client_by_NSwag_with_the_command_of_the_guide_works_and_has_no_numbered_types()
+    {
+        Assume.That(version, Is.EqualTo("v2"));
+        var guide = await File.ReadAllTextAsync(Path.Combine(DocumentsTests.Root, "docs", "guides", "api.md"));
+        var arguments = Regex.Match(guide, "^nswag ([^`]+)", RegexOptions.Multiline).Groups[1].Value;
+        await RunAsync(Tool("nswag"), arguments.Split([' ', '\\', '\n'], StringSplitOptions.RemoveEmptyEntries));
+        await File.WriteAllTextAsync(Path.Combine(_folder, "shop.csproj"), CSharpProject);
+        await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), NSwagProgram);
+
+        var output = await RunAsync("dotnet", "run", "--project", _folder, "--", _daemon.HttpAddress);
+
+        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 5 False\n"));
+        var client = await File.ReadAllTextAsync(Path.Combine(_folder, "XCronApi.cs"));
+        Assert.That(Regex.Matches(client, @"public (partial class|enum) \w+\d\b"), Is.Empty);
     }
 
     [Test]

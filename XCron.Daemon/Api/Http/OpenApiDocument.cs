@@ -40,10 +40,13 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         ]);
 
     /// <param name="version">The version of xcron.</param>
-    /// <param name="isExact">True for v2.json, which has all forms and limits of the fields of requests. v1.json keeps
-    /// its simpler types, so that programs that were generated from it still compile.</param>
-    public static byte[] Write(string version, bool isExact = false) =>
-        new OpenApiDocument(new(isExact)).WriteDocument(version);
+    /// <param name="isExact">True for v2.json, which has all forms and limits of the fields of requests, and a name
+    /// for each object. v1.json stays simpler, so that programs that were generated from it still compile.</param>
+    public static byte[] Write(string version, bool isExact = false)
+    {
+        var document = new OpenApiDocument(new(isExact)).WriteDocument(version);
+        return isExact ? OpenApiNames.Add(document) : document;
+    }
 
     private byte[] WriteDocument(string version)
     {
