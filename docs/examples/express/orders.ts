@@ -1,8 +1,8 @@
 // Cancels the orders that are not paid in time. docs/guides/orders.md explains it.
 import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import Database from 'better-sqlite3'
 import express, { type Request } from 'express'
+import Database from 'libsql'
 
 interface Order { id: string, expires: number }
 interface Created { data: { results: { code: number, message?: string }[] } }
@@ -16,9 +16,10 @@ const secret = Buffer.from((process.env.WEBHOOK_SECRET ?? '').replace('whsec_', 
 if (secret.length < 24) throw new Error('Set WEBHOOK_SECRET to the secret with which xcron signs.')
 if (!Number.isInteger(paySeconds)) throw new Error('PAY_SECONDS must be a whole number, such as 1800.')
 
-// This stands for your database.
+// This stands for your database. libsql is SQLite, and needs no compiler on any version of Node.js.
 const db = new Database(process.env.DATABASE || 'shop.db')
 db.exec(`
+  PRAGMA busy_timeout = 5000;
   CREATE TABLE IF NOT EXISTS orders (
     id CHAR(36) PRIMARY KEY, status VARCHAR(10) NOT NULL, expires BIGINT NOT NULL, has_task INT NOT NULL DEFAULT 0);
   CREATE INDEX IF NOT EXISTS orders_without_task ON orders (has_task, status, expires)`)
@@ -66,8 +67,9 @@ async function createTasks(node: string, orders: Order[]): Promise<void> {
 async function sendTasks(): Promise<never> {
   for (let failures = 0; ; await sleep(1000)) {
     try {
-      const orders = db.prepare<[], Order>(
-        "SELECT id, expires FROM orders WHERE has_task = 0 AND status = 'unpaid' ORDER BY expires LIMIT 500").all()
+      const orders = db.prepare(
+        "SELECT id, expires FROM orders WHERE has_task = 0 AND status = 'unpaid' ORDER BY expires LIMIT 500")
+        .all() as Order[]
       orders.filter(order => order.expires <= now()).forEach(cancel)
       const waiting = orders.filter(order => order.expires > now())
       if (waiting.length > 0) await createTasks(nodes[failures % nodes.length], waiting)
