@@ -13,21 +13,27 @@ internal sealed class Browser
     private static readonly string[] Names =
         ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "microsoft-edge"];
 
+    /// <summary>Playwright can wait for ever if its own Node.js does not start, as without libatomic1.</summary>
+    private static readonly TimeSpan MaxStart = TimeSpan.FromMinutes(2);
+
+    // Started by the first page, because most quick tests of this folder need neither a browser nor Playwright.
+    private static readonly Lazy<Task<IBrowser?>> Chromium = new(static () => Task.Run(StartAsync));
+
     private static IPlaywright? _playwright;
-    private static IBrowser? _browser;
 
     /// <summary>A page of a reader who is new here. An error on its console fails the test.</summary>
     public static async Task<ConsolePage> OpenAsync(
         string address, string language = "en-GB", int width = 1280, string zone = "Asia/Shanghai")
     {
-        if (_browser is null)
+        var browser = await Chromium.Value;
+        if (browser is null)
         {
             Assert.Ignore(
                 $"no browser: none of {string.Join(", ", Names)} is on the PATH; install one (apt-get install " +
                 $"chromium), or name its program in {Variable}");
         }
 
-        var context = await _browser!.NewContextAsync(new BrowserNewContextOptions
+        var context = await browser!.NewContextAsync(new BrowserNewContextOptions
         {
             BaseURL = address,
             Locale = language,
@@ -37,18 +43,12 @@ internal sealed class Browser
         return new ConsolePage(await context.NewPageAsync());
     }
 
-    [OneTimeSetUp]
-    public async Task StartAsync()
-    {
-        _playwright = await Playwright.CreateAsync();
-        _browser = await LaunchAsync(_playwright);
-    }
-
     [OneTimeTearDown]
     public async Task StopAsync()
     {
-        if (_browser is not null)
-            await _browser.DisposeAsync();
+        var hasStarted = Chromium.IsValueCreated && Chromium.Value.IsCompletedSuccessfully;
+        if (hasStarted && await Chromium.Value is { } browser)
+            await browser.DisposeAsync();
         _playwright?.Dispose();
     }
 
@@ -60,6 +60,14 @@ internal sealed class Browser
             Args = ["--no-sandbox"], // which the superuser of a container cannot have; the pages are our own
         })
         : null;
+
+    private static async Task<IBrowser?> StartAsync()
+    {
+        if (FindProgram() is null)
+            return null;
+        _playwright = await Playwright.CreateAsync().WaitAsync(MaxStart, TimeProvider.System);
+        return await LaunchAsync(_playwright);
+    }
 
     private static string? FindProgram()
     {
