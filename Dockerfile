@@ -3,7 +3,7 @@
 #   docker run -p 127.0.0.1:8000:8000 -v xcron:/var/lib/xcron xcron
 #   docker exec CONTAINER xcron status
 FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
-RUN apt-get update && apt-get install -y --no-install-recommends clang llvm zlib1g-dev libsqlite3-dev \
+RUN apt-get update && apt-get install -y --no-install-recommends clang llvm libsqlite3-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .

@@ -1,5 +1,5 @@
 # Builds xcron_server.exe, or xcron_server on other systems: a single file that runs without .NET on the machine.
-# Uses NativeAOT if its tools are installed, and otherwise ReadyToRun. -Aot or -R2r selects one.
+# Uses NativeAOT if it can be built here, and otherwise ReadyToRun. -Aot or -R2r selects one.
 # NativeAOT needs a static SQLite for the history. On Windows, the variable STATIC_SQLITE must name its .lib file.
 # -Runtime, such as win-x64, builds ReadyToRun for another system. Written for Windows PowerShell 5.1 and later.
 param([switch] $Aot, [switch] $R2r, [string] $Runtime)
@@ -32,7 +32,7 @@ function Get-MissingForAot {
     if (-not ($sqlite -and (Test-Path -LiteralPath $sqlite))) { return 'a static SQLite, named in STATIC_SQLITE' }
     if ($rid -notlike 'win-*') {
         if (Get-Command clang -ErrorAction SilentlyContinue) { return }
-        return 'clang and the zlib headers'
+        return 'clang'
     }
 
     $vswhere = "${env:ProgramFiles(x86)}\Microsoft Visual Studio\Installer\vswhere.exe"
@@ -44,23 +44,32 @@ function Get-MissingForAot {
         '"--passive --add Microsoft.VisualStudio.Workload.VCTools --includeRecommended")'
 }
 
-$missing = if ($R2r) { $null } else { Get-MissingForAot }
-if ($missing -and $Aot) { throw "build.ps1: NativeAOT needs $missing" }
-if ($missing) { Write-Host "build.ps1: NativeAOT needs $missing, so this builds ReadyToRun" }
-if ($missing -or $R2r) {
-    $way = 'r2r'
-    Write-Host "build.ps1: ReadyToRun for $rid"
-    $options = @('--self-contained', '-p:PublishReadyToRun=true', '-p:PublishSingleFile=true', '-p:PublishTrimmed=true')
-} else {
-    $way = 'aot'
-    Write-Host "build.ps1: NativeAOT for $rid"
-    $options = @('-p:PublishAot=true', "-p:StaticSqlite=$((Resolve-Path -LiteralPath $sqlite).Path)")
+# Returns whether the build has succeeded.
+function Publish-Server([string] $Way, [string[]] $Options) {
+    $script:way = $Way
+    $script:output = Join-Path $PSScriptRoot "artifacts/server/$rid-$Way"
+    if (Test-Path -LiteralPath $output) { Remove-Item -Recurse -Force -LiteralPath $output }
+    dotnet publish $project -r $rid -c Release @Options -o $output | Out-Host
+    return $LASTEXITCODE -eq 0
 }
 
-$output = Join-Path $PSScriptRoot "artifacts/server/$rid-$way"
-if (Test-Path -LiteralPath $output) { Remove-Item -Recurse -Force -LiteralPath $output }
-dotnet publish $project -r $rid -c Release @options -o $output
-if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }
+# Returns why there is no native file, or nothing.
+function Publish-Native {
+    $missing = Get-MissingForAot
+    if ($missing) { return "NativeAOT needs $missing" }
+    Write-Host "build.ps1: NativeAOT for $rid"
+    $options = '-p:PublishAot=true', "-p:StaticSqlite=$((Resolve-Path -LiteralPath $sqlite).Path)"
+    if (-not (Publish-Server aot $options)) { return 'the NativeAOT build has failed with the errors above' }
+}
+
+$obstacle = if ($R2r) { $null } else { Publish-Native }
+if ($obstacle -and $Aot) { throw "build.ps1: $obstacle" }
+if ($obstacle) { Write-Host "build.ps1: $obstacle, so this builds ReadyToRun" }
+if ($obstacle -or $R2r) {
+    Write-Host "build.ps1: ReadyToRun for $rid"
+    $options = '--self-contained', '-p:PublishReadyToRun=true', '-p:PublishSingleFile=true', '-p:PublishTrimmed=true'
+    if (-not (Publish-Server r2r $options)) { exit 1 }
+}
 
 $ending = if ($rid -like 'win-*') { '.exe' } else { '' }
 $server = Join-Path $PSScriptRoot "xcron_server$ending"

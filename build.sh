@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Builds ./xcron_server: a single file that runs without .NET on the machine.
-# Uses NativeAOT if clang, the zlib headers and a static SQLite are installed, and otherwise ReadyToRun. --aot or --r2r
-# selects one. STATIC_SQLITE can name a libsqlite3.a that clang does not find.
+# Uses NativeAOT if clang and a static SQLite are installed and that build succeeds, and otherwise ReadyToRun. --aot or
+# --r2r selects one. STATIC_SQLITE can name a libsqlite3.a that clang does not find.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1
 
 usage() {
   echo "usage: bash build.sh [--aot | --r2r]"
-  echo "  --aot  NativeAOT: starts fastest and needs the least memory; requires clang, the zlib headers and libsqlite3.a"
+  echo "  --aot  NativeAOT: starts fastest and needs the least memory; requires clang and libsqlite3.a"
   echo "  --r2r  ReadyToRun: requires only the .NET SDK"
-  echo "  default: NativeAOT if its requirements are installed, otherwise ReadyToRun"
+  echo "  default: NativeAOT if it can be built here, otherwise ReadyToRun"
 }
 
 way=auto
@@ -41,8 +41,6 @@ static_sqlite() {
 missing_for_aot() {
   if ! command -v clang > /dev/null; then
     echo "clang"
-  elif ! echo '#include <zlib.h>' | clang -x c -fsyntax-only - > /dev/null 2>&1; then
-    echo "the zlib headers"
   elif [ -z "$(static_sqlite)" ]; then
     echo "a static SQLite (libsqlite3.a)"
   fi
@@ -53,12 +51,11 @@ how_to_get() {
   case "$(uname -s)" in
     Darwin) echo "xcode-select --install; brew install sqlite" ;;
     *)
-      if command -v apt-get > /dev/null; then echo "sudo apt-get install clang zlib1g-dev libsqlite3-dev"
-      elif command -v dnf > /dev/null; then echo "sudo dnf install clang zlib-devel, $own_sqlite"
-      elif command -v apk > /dev/null; then echo "apk add clang build-base zlib-dev sqlite-static"
-      elif command -v pacman > /dev/null; then echo "sudo pacman -S clang zlib, $own_sqlite"
-      elif command -v zypper > /dev/null; then echo "sudo zypper install clang zlib-devel, $own_sqlite"
-      else echo "install clang and the development files of zlib, $own_sqlite"
+      if command -v apt-get > /dev/null; then echo "sudo apt-get install clang libsqlite3-dev"
+      elif command -v dnf > /dev/null; then echo "sudo dnf install clang, $own_sqlite"
+      elif command -v pacman > /dev/null; then echo "sudo pacman -S clang, $own_sqlite"
+      elif command -v zypper > /dev/null; then echo "sudo zypper install clang, $own_sqlite"
+      else echo "install clang, $own_sqlite"
       fi ;;
   esac
 }
@@ -80,31 +77,57 @@ runtime_identifier() {
   echo "$os-$machine"
 }
 
-missing="$(missing_for_aot)"
-if [ "$way" = aot ] && [ -n "$missing" ]; then
-  echo "build.sh: NativeAOT needs $missing: $(how_to_get)" >&2
-  exit 1
-fi
-if [ "$way" = auto ]; then
-  way=aot
-  if [ -n "$missing" ]; then
-    way=r2r
-    echo "build.sh: NativeAOT needs $missing, so this builds ReadyToRun. To have it: $(how_to_get)"
+# Grpc.Tools brings a protoc and a plugin that need glibc. With musl, the build must use those of the system.
+use_protoc_of_system() {
+  PROTOBUF_PROTOC="${PROTOBUF_PROTOC:-$(command -v protoc || true)}"
+  GRPC_PROTOC_PLUGIN="${GRPC_PROTOC_PLUGIN:-$(command -v grpc_csharp_plugin || true)}"
+  if [ -z "$PROTOBUF_PROTOC" ] || [ -z "$GRPC_PROTOC_PLUGIN" ]; then
+    echo "build.sh: with musl, the build needs protoc and grpc_csharp_plugin of the system." >&2
+    echo "On Alpine: apk add grpc-plugins. We have not tried that. The Dockerfile needs neither." >&2
+    exit 1
   fi
-fi
+  export PROTOBUF_PROTOC GRPC_PROTOC_PLUGIN
+}
+
+# publish WAY OPTION...
+publish() {
+  way="$1"
+  output="artifacts/server/$rid-$way"
+  rm -rf "$output"
+  dotnet publish XCron.Daemon -r "$rid" -c Release "${@:2}" -o "$output" < /dev/null
+}
+
+publish_native() {
+  local missing
+  missing="$(missing_for_aot)"
+  if [ -n "$missing" ]; then
+    echo "build.sh: NativeAOT needs $missing. To get that: $(how_to_get)" >&2
+    return 1
+  fi
+  echo "build.sh: NativeAOT for $rid"
+  if ! publish aot -p:PublishAot=true "-p:StaticSqlite=$(static_sqlite)"; then
+    echo "build.sh: the NativeAOT build has failed. The errors above say why." >&2
+    return 1
+  fi
+}
+
+publish_ready_to_run() {
+  echo "build.sh: ReadyToRun for $rid"
+  publish r2r --self-contained -p:PublishReadyToRun=true -p:PublishSingleFile=true -p:PublishTrimmed=true
+}
 
 rid="$(runtime_identifier)"
-output="artifacts/server/$rid-$way"
-if [ "$way" = aot ]; then
-  echo "build.sh: NativeAOT for $rid"
-  options=(-p:PublishAot=true "-p:StaticSqlite=$(static_sqlite)")
-else
-  echo "build.sh: ReadyToRun for $rid"
-  options=(--self-contained -p:PublishReadyToRun=true -p:PublishSingleFile=true -p:PublishTrimmed=true)
-fi
-
-rm -rf "$output"
-dotnet publish XCron.Daemon -r "$rid" -c Release "${options[@]}" -o "$output" < /dev/null
+if [[ "$rid" == linux-musl-* ]]; then use_protoc_of_system; fi
+case "$way" in
+  aot) publish_native ;;
+  r2r) publish_ready_to_run ;;
+  auto)
+    if ! publish_native; then
+      echo "build.sh: so this builds ReadyToRun, which works the same but needs more memory"
+      publish_ready_to_run
+    fi
+    ;;
+esac
 
 # Rename the new file, so that a server that runs from the old file continues.
 cp "$output/XCron.Daemon" xcron_server.new
