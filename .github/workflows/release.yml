@@ -1,5 +1,5 @@
 # Builds all files for a tag such as v0.10.0, and publishes them as a release. It also uploads them to each registry for
-# which the repository has credentials. CONTRIBUTING.md lists these.
+# which the repository has credentials. docs/internals/releasing.md lists these.
 # This workflow has never run on GitHub. It has only been checked with actionlint.
 name: release
 
@@ -12,6 +12,7 @@ permissions:
 
 env:
   RELEASE_TAG: ${{ github.ref_name }}
+  MAVEN_GROUP: ${{ vars.MAVEN_GROUP }}
 
 jobs:
   tests:
@@ -20,21 +21,28 @@ jobs:
   build:
     strategy:
       matrix:
-        # A native file needs at least the C library that it was built with, so Linux builds in an old container.
         include:
-          - {os: ubuntu-24.04, container: "buildpack-deps:jammy", parts: binary debian}
-          - {os: ubuntu-24.04-arm, container: "buildpack-deps:jammy", parts: binary debian}
+          - {os: ubuntu-24.04, container: "debian:12", parts: binary debian}
+          - {os: ubuntu-24.04-arm, container: "debian:12", parts: binary debian}
           - {os: macos-26, parts: binary}
           - {os: windows-2025, parts: binary}
-          - {os: ubuntu-24.04, parts: image nuget jars chart}
+          - {os: ubuntu-24.04, parts: image nuget jars chart components}
+          - {os: ubuntu-24.04-arm, parts: image}
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
     timeout-minutes: 45
     steps:
       - if: matrix.container
-        run: apt-get update -qq && apt-get install -y -qq clang
+        run: >-
+          apt-get update && apt-get install -y --no-install-recommends
+          ca-certificates clang curl git libicu72 libsqlite3-dev
+      - if: runner.os == 'macOS'
+        run: brew install sqlite
       - uses: actions/checkout@v6
-      - uses: actions/setup-dotnet@v5
+      - if: matrix.container
+        uses: ./.github/actions/tools
+      - if: ${{ !matrix.container }}
+        uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
       - run: bash .ci/package ${{ matrix.parts }}
@@ -63,15 +71,15 @@ jobs:
           GH_TOKEN: ${{ github.token }}
 
   # One job for each registry, so that a failed upload can be repeated alone.
-  publish:
+  # nuget.org trusts this workflow, and gives it a key for one hour.
+  nuget:
     needs: release
-    strategy:
-      fail-fast: false
-      matrix:
-        part: [nuget, image, jars]
     runs-on: ubuntu-24.04
     environment: release
-    timeout-minutes: 45
+    timeout-minutes: 15
+    permissions:
+      contents: read
+      id-token: write
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-dotnet@v5
@@ -81,9 +89,32 @@ jobs:
         with:
           path: artifacts/release
           merge-multiple: true
+      - if: vars.NUGET_USER
+        id: login
+        uses: NuGet/login@v1
+        with:
+          user: ${{ vars.NUGET_USER }}
+      - run: bash .ci/publish nuget
+        env:
+          NUGET_API_KEY: ${{ steps.login.outputs.NUGET_API_KEY }}
+
+  publish:
+    needs: release
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [image, jars]
+    runs-on: ubuntu-24.04
+    environment: release
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v8
+        with:
+          path: artifacts/release
+          merge-multiple: true
       - run: bash .ci/publish ${{ matrix.part }}
         env:
-          NUGET_API_KEY: ${{ matrix.part == 'nuget' && secrets.NUGET_API_KEY || '' }}
           IMAGE_NAME: ${{ vars.IMAGE_NAME }}
           REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
           REGISTRY_TOKEN: ${{ matrix.part == 'image' && secrets.REGISTRY_TOKEN || '' }}

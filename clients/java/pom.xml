@@ -10,7 +10,7 @@
   <name>xcron client</name>
   <description>Schedules HTTP callbacks with xcron, and receives them in any web framework.</description>
 
-  <!-- Maven Central requires these. CONTRIBUTING.md says what the publisher has to fill in. -->
+  <!-- Maven Central requires these. For a release, .ci/maven fills in the address and the group. -->
   <url>https://example.org/xcron</url>
   <licenses>
     <license>
