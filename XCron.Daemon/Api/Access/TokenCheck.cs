@@ -115,7 +115,8 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
 
     private Wording FaultOf(JsonWebToken token, Exception cause) => cause switch
     {
-        SecurityTokenInvalidLifetimeException when token.ValidTo > time.GetUtcNow() => NodeRefusals.NotValidYet,
+        SecurityTokenInvalidLifetimeException when token.ValidTo > time.GetUtcNow().UtcDateTime =>
+            NodeRefusals.NotValidYet,
         SecurityTokenInvalidLifetimeException => NodeRefusals.Expired,
         SecurityTokenInvalidAudienceException => NodeRefusals.WrongAudience(options.Audience),
         _ when HasKeyOf(token) => NodeRefusals.WrongSignature,
@@ -135,6 +136,7 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
         var name = (options.NameClaim.Length > 0 ? [options.NameClaim] : UsualNames)
             .SelectMany(claim => TextsOf(claims, claim)).FirstOrDefault(static one => one.Length > 0) ?? subject;
         var groups = TextsOf(claims, options.GroupsClaim);
-        return (new(subject, PlainText.Of(name), groups, token.ValidTo) { CheckedWith = options }, "");
+        var expires = new DateTimeOffset(token.ValidTo, TimeSpan.Zero);
+        return (new(subject, PlainText.Of(name), groups, expires) { CheckedWith = options }, "");
     }
 }
