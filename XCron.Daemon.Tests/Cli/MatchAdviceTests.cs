@@ -10,12 +10,23 @@ internal sealed class MatchAdviceTests : CommandFixture
     {
         await FailAsync("order/1");
         await FailAsync("order/2");
-        var exact = await Pipe.RunAsync("status");
-        await FailAsync("order/report", "/timeout");
-        var wider = await Pipe.RunAsync("status");
+        await StatusSaysAsync("Next: xcron retry --match 'order/*' --failing");
 
-        Assert.That(exact.Output, Does.Contain("Next: xcron retry --match 'order/*' --failing"));
-        Assert.That(wider.Output, Does.Contain("Next: xcron retry --family 'order/*' --failing"));
+        await FailAsync("order/report", "/timeout");
+        await StatusSaysAsync("Next: xcron retry --family 'order/*' --failing");
+    }
+
+    /// <summary>On a busy machine, a node reuses its last search for some seconds.</summary>
+    private async Task StatusSaysAsync(string advice)
+    {
+        var output = "";
+        await Eventually.HoldsAsync(
+            async () =>
+            {
+                output = (await Pipe.RunAsync("status")).Output;
+                return output.Contains(advice, StringComparison.Ordinal);
+            },
+            () => $"status does not say \"{advice}\": {output}");
     }
 
     private async Task FailAsync(string name, string path = "/fail")

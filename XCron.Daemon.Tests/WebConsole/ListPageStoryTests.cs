@@ -38,7 +38,10 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
         await Expect(page.Locator("#problems")).Not.ToContainTextAsync(Shanghai);
         await ExpectTimesInAsync(page, zone);
         await tab.ClickAsync("Show 24 hours");
-        await Expect(page.Locator("#axis .label text")).ToContainTextAsync(["06:00", "12:00"]);
+
+        // The order of the labels depends on the time of day, and the one nearest to now can be missing.
+        var quarters = page.Locator("#axis .label text", new() { HasTextRegex = new("^(06|12|18):00$") });
+        await Expect(quarters.Nth(1)).ToBeAttachedAsync();
         await Expect(page.Locator("#axis .label text", new() { HasText = ":30" })).ToHaveCountAsync(0);
 
         await tab.GoToAsync("/tasks");
