@@ -72,8 +72,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public TaskRecord? FindByName(string name) => _tasks.FindByName(name);
 
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
-        _tasks.CopyFrames(shard, after, frames, dueByMs);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic) =>
+        _tasks.CopyFrames(shard, after, frames, dueByMs, onlyPeriodic);
 
     public FrozenTasks Freeze() => _tasks.Freeze();
 

@@ -103,6 +103,37 @@ internal sealed class TaskStoreTests
         }
     }
 
+    /// <summary>The index skips whole blocks of 512 entries, which are split and merged around the task.</summary>
+    [Test]
+    public void One_periodic_task_is_found_among_many_others(
+        [Values(2, 600, 1400, 4000)] int periodicId, [Values] bool wasOneTime)
+    {
+        const int LastId = 4000;
+        var index = new LocationIndex();
+        for (var id = 2; id <= LastId; id += 2)
+            Set(id, isPeriodic: id == periodicId && !wasOneTime);
+        Set(periodicId, isPeriodic: true);
+        RequireFound();
+
+        for (var id = 1; id <= LastId; id += 2)
+            Set(id, isPeriodic: false);
+        RequireFound();
+
+        foreach (var id in Enumerable.Range(1, LastId).Where(id => id != periodicId && id % 100 != 1))
+            index.Remove(new TaskId(id));
+        RequireFound();
+
+        void Set(int id, bool isPeriodic) => index.Set(new TaskId(id), (uint)id, new ScanKeys(0, isPeriodic));
+
+        void RequireFound()
+        {
+            var locations = new uint[2];
+            var after = default(TaskId);
+            var count = index.CopyAfter(ref after, locations, long.MaxValue, onlyPeriodic: true);
+            Assert.That(locations[..count], Is.EqualTo((uint[])[(uint)periodicId]));
+        }
+    }
+
     [Test]
     public void The_memory_counted_is_what_its_arrays_take()
     {
@@ -208,7 +239,11 @@ internal sealed class TaskStoreTests
     {
         Id = id,
         CreateTimeMs = random.Next(1000),
-        DefinitionBytes = new byte[random.Next(300) == 0 ? random.Next(40_000) : random.Next(300)],
+        DefinitionBytes =
+        [
+            .. new TaskDefinition { Type = random.Next(3) == 0 ? TaskType.Periodic : TaskType.OneShot }.ToByteArray(),
+            .. new byte[random.Next(300) == 0 ? random.Next(40_000) : random.Next(300)],
+        ],
         Revision = revision,
         Phase = TaskPhase.Scheduled,
         NextDueMs = random.Next(4) * 900,
@@ -216,8 +251,9 @@ internal sealed class TaskStoreTests
 
     private static TaskRecord InQueue(Random random, TaskRecord record, TaskQueue queue)
     {
-        var front = random.Next(record.DefinitionBytes.Length + 1);
-        random.NextBytes(record.DefinitionBytes);
+        const int TypeBytes = 2;
+        var front = random.Next(TypeBytes, record.DefinitionBytes.Length + 1);
+        random.NextBytes(record.DefinitionBytes.AsSpan(TypeBytes));
         byte[] definition =
             [.. record.DefinitionBytes[..front], .. queue.EncodedField, .. record.DefinitionBytes[front..]];
         return record with { DefinitionBytes = definition, Queue = queue };
@@ -236,20 +272,22 @@ internal sealed class TaskStoreTests
         var dueSoon = expected.Where(static record => record.QueuedDueMs != 0 || record.NextDueMs is > 0 and < 2000);
         Assert.That(ReadInPieces(store, long.MaxValue).SequenceEqual(expected), because);
         Assert.That(ReadInPieces(store, dueByMs: 1000).SequenceEqual(dueSoon), because);
+        var periodic = expected.Where(static record => record.Definition.Type == TaskType.Periodic);
+        Assert.That(ReadInPieces(store, long.MaxValue, onlyPeriodic: true).SequenceEqual(periodic), because);
         var live = expected.Sum(static record => (long)TaskFrame.ToBytes(record).Length);
         const int LeastOfShard = 20_000;
         Assert.That(store.Bytes, Is.LessThan((2 * live) + (ShardId.Count * LeastOfShard)), $"{because}: cleared");
     }
 
     /// <summary>The pieces hold no more than a few frames, and some none.</summary>
-    private static List<TaskRecord> ReadInPieces(TaskStore store, long dueByMs)
+    private static List<TaskRecord> ReadInPieces(TaskStore store, long dueByMs, bool onlyPeriodic = false)
     {
         var seen = new List<TaskRecord>();
         var piece = new byte[1000];
         for (var shard = 0; shard < ShardId.Count; shard++)
         {
             var last = default(TaskId);
-            for (int copied; (copied = store.CopyFrames(new ShardId(shard), last, piece, dueByMs)) != 0;)
+            for (int copied; (copied = store.CopyFrames(new ShardId(shard), last, piece, dueByMs, onlyPeriodic)) != 0;)
             {
                 if (copied < 0)
                     piece = new byte[~copied];

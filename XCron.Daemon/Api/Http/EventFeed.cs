@@ -325,7 +325,7 @@ internal sealed class EventFeed(
     {
         TaskId = id.ToString(),
         Name = record is null ? null : ResponseValue.OrNull(record.Definition.Name),
-        State = record is null ? null : TaskStates.Of(record, state.Time),
+        State = record is null ? null : TaskStates.Of(record, state.NowMs),
         NextRunTime = record is null ? null : Moment.OrNull(TaskStates.NextRunMs(record)),
     };
 

@@ -45,7 +45,9 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var found = new FirstFew<TaskRun, RunCursor>(query.MaxRuns);
         var times = new Dictionary<ScheduleKey, List<long>>();
         var keyBuffer = new byte[ScheduleKey.UsualBytes];
-        using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : new TaskScan(tasks);
+        using var scan = query.Only is { } only
+            ? new TaskScan(tasks, [only])
+            : new TaskScan(tasks) { OnlyPeriodic = query.Tasks.Type == TaskType.Periodic };
         scan.DueByMs = query.UntilMs;
         while (scan.MoveNext())
         {

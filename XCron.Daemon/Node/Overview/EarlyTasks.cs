@@ -2,14 +2,13 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
 /// Finds the tasks for the problem ahead_of_clock. If a clock shows Friday on Monday, a daily task sends Friday's run
-/// and then waits for Saturday, even after the clock is corrected. The search reads all tasks. So it runs only while a
-/// run in the future is known, and so rarely that it uses at most 2 % of a core. Thread-safe.
+/// and then waits for Saturday, even after the clock is corrected. The search reads all periodic tasks. So it runs only
+/// while a run in the future is known, and so rarely that it uses at most 2 % of a core. Thread-safe.
 /// </summary>
 internal sealed class EarlyTasks(ITaskReader tasks, TimeProvider time)
 {
@@ -43,13 +42,10 @@ internal sealed class EarlyTasks(ITaskReader tasks, TimeProvider time)
     private List<TaskId> Scan(long nowMs)
     {
         List<TaskId> found = [];
-        using var scan = new TaskScan(tasks);
+        using var scan = new TaskScan(tasks) { OnlyPeriodic = true };
         while (scan.MoveNext())
         {
-            var frame = new TaskFrame(scan.Frame);
-            if (frame.Definition.Type != TaskType.Periodic)
-                continue;
-            var task = frame.ToRecord(queue: null);
+            var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
             if (EarlyRuns.IsAhead(task, tasks.Calendars, nowMs))
                 found.Add(task.Id);
         }

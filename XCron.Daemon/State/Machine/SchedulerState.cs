@@ -165,8 +165,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public TaskRecord? FindByName(string name) => _tables.Tasks.FindByName(name);
 
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
-        _tables.Tasks.CopyFrames(shard, after, frames, dueByMs);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic) =>
+        _tables.Tasks.CopyFrames(shard, after, frames, dueByMs, onlyPeriodic);
 
     public FrozenTasks Freeze() => _tables.Tasks.Freeze();
 

@@ -157,7 +157,7 @@ internal static class SnapshotLoader
 
             if (!queues.TryFind(frame.Definition, out var queue))
                 throw new InvalidDataException($"The queue of task {frame.Id} is not in the snapshot.");
-            result.Tasks.Add((queue, frame.EarliestRunMs));
+            result.Tasks.Add((queue, ScanKeys.Of(frame)));
             result.HasNames |= name.Length > 0;
             tables.Sets.Add(frame.Id, frame.Definition);
 
@@ -203,13 +203,13 @@ internal static class SnapshotLoader
             totals.Gauges[gauge] += block.Gauges[gauge];
         tables.ReserveBytes(block.BytesToCome);
         var rest = block.Frames.Bytes;
-        foreach (var (queue, earliestRunMs) in block.Tasks)
+        foreach (var (queue, keys) in block.Tasks)
         {
             var frame = rest[..TaskFrame.LengthOf(rest)];
             rest = rest[frame.Length..];
             var id = TaskFrame.IdOf(frame);
             var shard = ShardId.Of(id).Value;
-            if (shard < totals.LastShard || !tables.Tasks.TryAppend(id, frame, queue, earliestRunMs))
+            if (shard < totals.LastShard || !tables.Tasks.TryAppend(id, frame, queue, keys))
                 throw new InvalidDataException($"Task {id} is out of its order in the snapshot.");
 
             totals.LastShard = shard;
@@ -257,7 +257,7 @@ internal static class SnapshotLoader
         public long[] Gauges { get; } = new long[CounterNames.GaugeCount];
 
         /// <summary>One for each frame.</summary>
-        public List<(TaskQueue? Queue, long EarliestRunMs)> Tasks { get; } = new(frames.Count);
+        public List<(TaskQueue? Queue, ScanKeys Keys)> Tasks { get; } = new(frames.Count);
 
         public List<(TaskId Follower, TaskId Predecessor)> Links { get; } = [];
 

@@ -8,8 +8,8 @@ namespace XCron.Daemon.State.Store;
 /// last block, and each task needs 16 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Each entry also has the second before which its task has no run. So the tasks that are due soon are found without
-/// reading the other tasks.
+/// Each entry also has the <see cref="ScanKeys"/> of its task. So the tasks that are due soon, and the periodic ones,
+/// are found without reading the other tasks.
 /// </remarks>
 internal sealed class LocationIndex
 {
@@ -44,13 +44,15 @@ internal sealed class LocationIndex
     /// <summary>
     /// Sets the location of a task. Returns the previous location, or <see cref="None"/> for a new task.
     /// </summary>
-    public uint Set(TaskId id, uint location, long earliestRunMs)
+    public uint Set(TaskId id, uint location, ScanKeys keys)
     {
-        var changed = new Entry(id, location, (uint)Math.Clamp(earliestRunMs / 1000, 0, uint.MaxValue));
+        var changed = new Entry(id, location, keys);
         ref var entry = ref EntryOf(id);
         if (!Unsafe.IsNullRef(ref entry))
         {
             var before = entry.Location;
+            if (changed.IsPeriodic && !entry.IsPeriodic)
+                _blocks[BlockOf(id)].MayHavePeriodic = true;
             entry = changed;
             return before;
         }
@@ -97,7 +99,7 @@ internal sealed class LocationIndex
     /// Copies the locations of the next tasks after an id that may be due by a time, as many as fit. Advances the id to
     /// the last copied task, and returns how many were copied.
     /// </summary>
-    public int CopyAfter(ref TaskId after, Span<uint> locations, long dueByMs)
+    public int CopyAfter(ref TaskId after, Span<uint> locations, long dueByMs, bool onlyPeriodic)
     {
         var dueBySecond = dueByMs / 1000;
         var blockIndex = Math.Max(0, BlockOf(after));
@@ -106,10 +108,12 @@ internal sealed class LocationIndex
         var copied = 0;
         for (; blockIndex < _blocks.Count; blockIndex++, position = 0)
         {
+            if (onlyPeriodic && !_blocks[blockIndex].MayHavePeriodic)
+                continue;
             var rest = _blocks[blockIndex].Entries.AsSpan(position, _blocks[blockIndex].Count - position);
             foreach (ref readonly var entry in rest)
             {
-                if (entry.DueSecond > dueBySecond)
+                if (entry.DueSecond > dueBySecond || (onlyPeriodic && !entry.IsPeriodic))
                     continue;
                 locations[copied++] = entry.Location;
                 after = entry.Task;
@@ -227,9 +231,22 @@ internal sealed class LocationIndex
         _blocks.RemoveAt(blockIndex);
     }
 
-    private readonly record struct Entry(TaskId Task, uint Location, uint DueSecond)
+    /// <summary>Ids are not negative, so their sign can mark periodic tasks. An entry stays at 16 bytes.</summary>
+    private readonly struct Entry(TaskId task, uint location, ScanKeys keys)
     {
-        public long Id => Task.Value;
+        private const long PeriodicBit = long.MinValue;
+
+        private readonly long _idAndType = keys.IsPeriodic ? task.Value | PeriodicBit : task.Value;
+
+        public uint Location { get; init; } = location;
+
+        public uint DueSecond { get; } = (uint)Math.Clamp(keys.EarliestRunMs / 1000, 0, uint.MaxValue);
+
+        public long Id => _idAndType & ~PeriodicBit;
+
+        public TaskId Task => new(Id);
+
+        public bool IsPeriodic => (_idAndType & PeriodicBit) != 0;
     }
 
     private sealed class Block
@@ -242,6 +259,9 @@ internal sealed class LocationIndex
         public Entry[] Entries => _entries;
 
         public int Count { get; private set; }
+
+        /// <summary>False only if the block has no periodic task. It stays true when the last one has gone.</summary>
+        public bool MayHavePeriodic { get; set; }
 
         public long Bytes => (long)_entries.Length * EntryBytes;
 
@@ -271,6 +291,7 @@ internal sealed class LocationIndex
             if (position < Count)
                 _entries.AsSpan(position, Count - position).CopyTo(_entries.AsSpan(position + 1));
             _entries[position] = entry;
+            MayHavePeriodic |= entry.IsPeriodic;
             Count++;
             return grown;
         }
@@ -288,6 +309,7 @@ internal sealed class LocationIndex
             var grown = other.Reserve(other.Count + moved.Length);
             moved.CopyTo(other._entries.AsSpan(other.Count));
             other.Count += moved.Length;
+            other.MayHavePeriodic |= MayHavePeriodic;
             Count = position;
             return grown;
         }

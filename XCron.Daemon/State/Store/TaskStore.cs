@@ -71,16 +71,16 @@ internal sealed class TaskStore
     /// Copies the frames of the next tasks after an id that may be due by a time, as many as fit. Returns the number of
     /// copied bytes. If not even the first frame fits, returns the bitwise complement of its length.
     /// </summary>
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
-        _shards[shard.Value].CopyFrames(after, frames, dueByMs);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic) =>
+        _shards[shard.Value].CopyFrames(after, frames, dueByMs, onlyPeriodic);
 
     public void Put(TaskRecord record) => ShardOf(record.Id).Put(record, _freezes);
 
     public void Remove(TaskId id) => ShardOf(id).Remove(id, _freezes);
 
     /// <summary>Adds a frame from a snapshot. False if its id is not higher than all others in the shard.</summary>
-    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, TaskQueue? queue, long earliestRunMs) =>
-        ShardOf(id).TryAppend(id, frame, queue, earliestRunMs);
+    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, TaskQueue? queue, ScanKeys keys) =>
+        ShardOf(id).TryAppend(id, frame, queue, keys);
 
     /// <summary>
     /// Freezes all tasks as they are now, until the result is disposed. Can be called from any thread. A change in
@@ -164,7 +164,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         }
     }
 
-    public int CopyFrames(TaskId after, Span<byte> frames, long dueByMs)
+    public int CopyFrames(TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic)
     {
         Span<uint> locations = stackalloc uint[64];
         var copied = 0;
@@ -172,7 +172,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         {
             while (true)
             {
-                var count = _locations.CopyAfter(ref after, locations, dueByMs);
+                var count = _locations.CopyAfter(ref after, locations, dueByMs, onlyPeriodic);
                 foreach (var location in locations[..count])
                 {
                     var frameBytes = _pages[location].CopyTo(frames[copied..]);
@@ -193,7 +193,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         {
             CopyForFreezes(freezes);
             _claimed.Put(record);
-            var before = _locations.Set(record.Id, _pages.Add(record), TaskFrame.EarliestRunOf(record));
+            var before = _locations.Set(record.Id, _pages.Add(record), ScanKeys.Of(record));
             if (before != LocationIndex.None)
                 Drop(before);
             PublishCountAndBytes();
@@ -214,13 +214,13 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     }
 
     /// <summary>Adds a frame. False if its id is not higher than all others.</summary>
-    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, TaskQueue? queue, long earliestRunMs)
+    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, TaskQueue? queue, ScanKeys keys)
     {
         lock (_lock)
         {
             if (id.CompareTo(_locations.Last) <= 0)
                 return false;
-            _locations.Set(id, _pages.Add(frame, queue), earliestRunMs);
+            _locations.Set(id, _pages.Add(frame, queue), keys);
             PublishCountAndBytes();
             return true;
         }

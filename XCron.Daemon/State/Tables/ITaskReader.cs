@@ -27,7 +27,8 @@ internal interface ITaskReader : ITaskLookup
     /// Skips tasks that are due only after <paramref name="dueByMs"/>. It compares whole seconds, so with 06:00:00.100,
     /// a task that is due at 06:00:00.900 is still copied.
     /// </summary>
-    int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs = long.MaxValue);
+    int CopyFrames(
+        ShardId shard, TaskId after, Span<byte> frames, long dueByMs = long.MaxValue, bool onlyPeriodic = false);
 
     /// <summary>All tasks as they are now. Needs memory only for tasks that change until it is disposed.</summary>
     FrozenTasks Freeze();

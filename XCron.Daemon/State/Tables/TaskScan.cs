@@ -37,6 +37,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     /// <summary>Tasks without a run until this time may be skipped. It can be lowered during the scan.</summary>
     public long DueByMs { get; set; } = long.MaxValue;
 
+    /// <summary>Skips the one-time tasks, at next to no cost. Not for tasks that were given as a list.</summary>
+    public bool OnlyPeriodic { get; init; }
+
     /// <summary>The frame of the current task. Valid until the next call.</summary>
     public ReadOnlySpan<byte> Frame => _piece.AsSpan(_start.._next);
 
@@ -103,7 +106,8 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
             _last = TaskFrame.IdOf(Frame);
         while (_shard < ShardId.Count)
         {
-            var copied = tasks.CopyFrames(new ShardId(_shard), _last, _piece.AsSpan(0, _pieceBytes), DueByMs);
+            var copied = tasks.CopyFrames(
+                new ShardId(_shard), _last, _piece.AsSpan(0, _pieceBytes), DueByMs, OnlyPeriodic);
             if (copied > 0)
             {
                 _start = 0;

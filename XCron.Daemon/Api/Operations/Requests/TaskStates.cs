@@ -10,17 +10,17 @@ internal static class TaskStates
     public const string Waiting = "waiting";
 
     /// <summary>The state of a task in the API, including whether it is waiting for its queue or its service.</summary>
-    public static string Of(TaskRecord task, TimeProvider time) => task switch
+    public static string Of(TaskRecord task, long nowMs) => task switch
     {
         { HasOnlyHeldRuns: true } => NameOf(TaskPhase.Paused),
         { Runs.AreWaiting: true } => Waiting,
-        _ => Of(task.Definition, task.Phase, isRunning: !task.Runs.IsEmpty, NextRunMs(task), time),
+        _ => Of(task.Definition, task.Phase, isRunning: !task.Runs.IsEmpty, NextRunMs(task), nowMs),
     };
 
-    /// <inheritdoc cref="Of(TaskRecord, TimeProvider)"/>
-    public static string Of(in TaskFrame task, TimeProvider time) => task.IsRunning
-        ? Of(task.ToRecord(queue: null), time)
-        : Of(task.Definition, task.Phase, isRunning: false, NextRunMs(task), time);
+    /// <inheritdoc cref="Of(TaskRecord, long)"/>
+    public static string Of(in TaskFrame task, long nowMs) => task.IsRunning
+        ? Of(task.ToRecord(queue: null), nowMs)
+        : Of(task.Definition, task.Phase, isRunning: false, NextRunMs(task), nowMs);
 
     /// <summary>When the task runs next, or 0.</summary>
     public static long NextRunMs(TaskRecord record) =>
@@ -38,16 +38,14 @@ internal static class TaskStates
         _ => throw new UnreachableException($"No phase: {phase}."),
     };
 
-    private static string Of(
-        EncodedDefinition definition, TaskPhase phase, bool isRunning, long nextRunMs, TimeProvider time)
+    private static string Of(EncodedDefinition definition, TaskPhase phase, bool isRunning, long nextRunMs, long nowMs)
     {
         if (isRunning)
             return "running";
 
         // A due task is shown as waiting only if something can hold it back: a queue, in_order, or, with retry.for, a
         // service that is in trouble.
-        var isDue = phase == TaskPhase.Scheduled && nextRunMs != 0
-            && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds();
+        var isDue = phase == TaskPhase.Scheduled && nextRunMs != 0 && nextRunMs <= nowMs;
         return isDue && CanBeHeldBack(definition) ? Waiting : NameOf(phase);
     }
 

@@ -226,12 +226,12 @@ internal sealed class ListRunsOperation(
         var runs = recentRuns.Read();
         if (request is not { Status: Failed, Type: TaskType.Periodic } || IsComplete(request, account: null))
             return runs;
-        using var scan = new TaskScan(state.Tasks);
+        using var scan = new TaskScan(state.Tasks) { OnlyPeriodic = true };
         var older = new FirstFew<TaskRun, RunCursor>(request.Limit + 1);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (task.FailCount == 0 || task.Definition.Type != TaskType.Periodic)
+            if (task.FailCount == 0)
                 continue;
             foreach (var run in RowsOf(state.AccountOf(task.ToRecord(queue: null)), request).Where(request.Matches))
                 older.Add(run, run.Cursor);

@@ -144,12 +144,11 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         var paused = new SortedList<TaskId, FoundTask>();
         List<long> endsMs = [];
         var hasMore = false;
-        using var scan = new TaskScan(state.Tasks);
+        using var scan = new TaskScan(state.Tasks) { OnlyPeriodic = true };
         for (var scanned = 1; !hasMore && scan.MoveNext(); scanned++)
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.Phase == TaskPhase.Paused && frame.Definition.Type == TaskType.Periodic
-                && frame.ToRecord(queue: null) is { IsWatched: false } task)
+            if (frame.Phase == TaskPhase.Paused && frame.ToRecord(queue: null) is { IsWatched: false } task)
             {
                 paused[task.Id] = FoundOf(task, ResponseValue.OrNull(task.Pause?.Note ?? "")) with
                 {

@@ -34,7 +34,8 @@ internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
     /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
     public long UntilMs { get; init; }
 
-    public TaskScan Scan(ITaskReader tasks) => Only is null ? new(tasks) : new(tasks, [.. Only.Keys]);
+    public TaskScan Scan(ITaskReader tasks) =>
+        Only is null ? new(tasks) { OnlyPeriodic = Filter.IsOnlyPeriodic } : new(tasks, [.. Only.Keys]);
 
     /// <summary>A listed task that is gone needs no change.</summary>
     public int CountGone(ITaskReader tasks) => Only?.Keys.Count(id => tasks.Find(id) is null) ?? 0;

@@ -84,7 +84,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         var warnings = TaskWarnings.Of(definition);
         return this with
         {
-            State = task is null ? null : TaskStates.Of(task, state.Time),
+            State = task is null ? null : TaskStates.Of(task, state.NowMs),
             Warnings = task switch
             {
                 { IsFinished: true, Runs.IsEmpty: true } => [ChangeWarnings.HasFinished, .. warnings],

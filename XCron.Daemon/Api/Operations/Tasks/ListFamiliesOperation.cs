@@ -75,6 +75,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
     {
         var families = new FamilyGroups<Tally>(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted);
         var tasks = 0L;
+        var nowMs = state.NowMs;
 
         // A query for failed tasks reads only those, if they are known and few enough. Any other query scans all tasks.
         using var scan = query.Filter.HasFailed && recentRuns.ReadFailingTasks() is { Length: <= MaxFoundById } failing
@@ -92,7 +93,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             tasks++;
 
             // If there is no room for another family, the task counts only in other_tasks.
-            families.Find(task.Definition)?.Add(task, TaskStates.Of(task, state.Time), nextMs);
+            families.Find(task.Definition)?.Add(task, TaskStates.Of(task, nowMs), nextMs);
         }
 
         return (families, tasks);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using System.Text;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Input;
@@ -28,6 +29,9 @@ internal sealed class ListTasksOperation(
     private const string Partial = "partial";
     private const string Predecessor = "predecessor";
     private const string Needs = "needs";
+
+    /// <summary>Each page reads all members of a set. For a larger set, a search by ranges of ids is faster.</summary>
+    private const int MaxReadMembers = 10_000;
 
     /// <summary>After this time, a search returns what it has found so far.</summary>
     private static readonly TimeSpan LongestSearch = TimeSpan.FromMilliseconds(50);
@@ -114,20 +118,26 @@ internal sealed class ListTasksOperation(
             return search.ReadById(hasTimeLimit ? HasTime : null);
         }
 
-        using var scan = new TaskScan(state.Tasks);
+        using var scan = new TaskScan(state.Tasks) { OnlyPeriodic = search.Filter.IsOnlyPeriodic };
         return search.Read(scan, isPartial ? HasTime : null);
 
         bool HasTime() => state.Time.GetElapsedTime(started) < LongestSearch;
     }
 
-    /// <summary>The tasks that the parameters predecessor and needs select. Null if the request has neither.</summary>
+    /// <summary>The tasks that an index names for this request, or null if no index helps.</summary>
     private TaskId[]? CandidatesOf(ListTasksRequest request)
     {
         var unlinked = request.IsPredecessorMissing ? state.Tasks.Unlinked.All() : null;
         var blocked = request.HasBrokenNeeds ? state.Tasks.Order.NewCheck().FindBlocked() : null;
         if (unlinked is not null && blocked is not null)
             return [.. unlinked.Intersect(blocked)];
-        return unlinked ?? blocked;
+        return unlinked ?? blocked ?? MembersOf(request.Filter.Set);
+    }
+
+    private TaskId[]? MembersOf(byte[]? set)
+    {
+        var name = set is null ? null : Encoding.UTF8.GetString(set);
+        return name is not null && state.Tasks.Sets.CountOf(name) <= MaxReadMembers ? state.Tasks.Sets.Of(name) : null;
     }
 
     private TaskPage FindAmong(TaskSearch search, TaskId[] ids)
@@ -374,7 +384,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         while (true)
         {
             var end = EndOfRange(start);
-            using var scan = new TaskScan(tasks, start);
+            using var scan = new TaskScan(tasks, start) { OnlyPeriodic = filter.IsOnlyPeriodic };
             while (scan.MoveNext())
             {
                 // The ids in a shard rise, so if one is too high, all further ones are.
@@ -397,7 +407,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// </summary>
     private TaskId? EndOfRange(TaskId start)
     {
-        using var scan = new TaskScan(tasks, start);
+        using var scan = new TaskScan(tasks, start) { OnlyPeriodic = filter.IsOnlyPeriodic };
         for (var count = 1; scan.MoveNext() && ShardId.Of(TaskFrame.IdOf(scan.Frame)).Value == 0; count++)
         {
             if (count == RangeInShard)

@@ -53,7 +53,11 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         var periodic = new PeriodicRows(state, request, sinceMs);
         var families = new FamilyRows(request, sinceMs);
 
-        using var scan = new TaskScan(state.Tasks) { DueByMs = request.Steps.ToMs };
+        using var scan = new TaskScan(state.Tasks)
+        {
+            DueByMs = request.Steps.ToMs,
+            OnlyPeriodic = request.Filter.IsOnlyPeriodic,
+        };
         while (scan.MoveNext())
         {
             caller.Aborted.ThrowIfCancellationRequested();

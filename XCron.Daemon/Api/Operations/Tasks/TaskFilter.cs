@@ -127,6 +127,11 @@ internal sealed record TaskFilter
     /// <summary>The clock, which is required to filter by state: a task that is due can count as waiting.</summary>
     public TimeProvider? Time { get; init; }
 
+    /// <summary>Whether no one-time task can match. Only periodic tasks have a calendar.</summary>
+    public bool IsOnlyPeriodic => Type == TaskType.Periodic || Calendar is not null;
+
+    private long NowMs => Time!.GetUtcNow().ToUnixTimeMilliseconds();
+
     private bool NeedsPause => PausedBy is not null || PauseTimeMs is not null;
 
     private bool NeedsDefinition => Type is not null || Queue is not null || NamePrefix is not null ||
@@ -211,10 +216,10 @@ internal sealed record TaskFilter
 
     private bool HasState(TaskRecord task) => State == TaskWords.Retrying
         ? !task.HasOnlyHeldRuns && task.Runs.Any(static run => run.NextAttemptMs != 0)
-        : TaskStates.Of(task, Time!) == State;
+        : TaskStates.Of(task, NowMs) == State;
 
     private bool HasState(in TaskFrame task) =>
-        task.IsRunning ? HasState(task.ToRecord(queue: null)) : TaskStates.Of(task, Time!) == State;
+        task.IsRunning ? HasState(task.ToRecord(queue: null)) : TaskStates.Of(task, NowMs) == State;
 
     private bool Matches(PauseMessage? pause) => pause is not null
         && (PausedBy is null || pause.By == PausedBy)

@@ -92,11 +92,11 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// If all copied tasks are hidden, this copies the next ones, because the result 0 would tell the caller that the
     /// shard has no more tasks. A negative result (the buffer is too small) is passed on.
     /// </summary>
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs)
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic)
     {
         while (true)
         {
-            var copied = all.CopyFrames(shard, after, frames, dueByMs);
+            var copied = all.CopyFrames(shard, after, frames, dueByMs, onlyPeriodic);
             if (copied <= 0)
                 return copied;
 

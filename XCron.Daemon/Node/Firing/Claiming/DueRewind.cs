@@ -107,11 +107,11 @@ internal sealed class DueRewind(
 
     private IEnumerable<UpdateTask> FindUpdates()
     {
-        using var scan = new TaskScan(tasks);
+        using var scan = new TaskScan(tasks) { OnlyPeriodic = true };
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.NextDueMs == 0 || frame.Definition.Type != TaskType.Periodic)
+            if (frame.NextDueMs == 0)
                 continue;
             if (tasks.Find(frame.Id) is not { } record || !tasks.Ownership.MayClaim(self, record))
                 continue;

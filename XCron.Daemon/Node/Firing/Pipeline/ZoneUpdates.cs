@@ -65,11 +65,11 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
     private List<TaskId> FindTasks()
     {
         List<TaskId> found = [];
-        using var scan = new TaskScan(tasks);
+        using var scan = new TaskScan(tasks) { OnlyPeriodic = true };
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (task.NextDueMs == 0 || task.Definition.Type != TaskType.Periodic)
+            if (task.NextDueMs == 0)
                 continue;
             if (!_changed.TryGetValue(task.Definition.Terms.Timezone, out var change))
                 continue;
