@@ -98,6 +98,37 @@ internal sealed partial class ShopStoryTests
         await Expect(Find("#upcoming .name", "order/")).ToHaveTextAsync(Orders);
     }
 
+    [TestCase("/", "#next", "payments/")]
+    [TestCase("/tasks", "main", "settlement/alipay")]
+    [Order(1)]
+    public async Task Periodic_tasks_are_shown_while_the_families_are_counted(string path, string part, string task)
+    {
+        var mayAnswer = await HoldAsync("listFamilies");
+
+        await _tab.GoToAsync(path);
+
+        await Expect(Find(part)).ToContainTextAsync("Counting the one-time tasks");
+        await Expect(Find(part)).ToContainTextAsync(task);
+        await Expect(Find(part)).Not.ToContainTextAsync("order/");
+        mayAnswer.SetResult();
+        await Expect(Find($"{part} .family", Orders)).ToHaveCountAsync(1);
+        await Expect(Find(part)).Not.ToContainTextAsync("Counting");
+    }
+
+    [Test]
+    [Order(1)]
+    public async Task A_page_that_waits_for_an_answer_says_so()
+    {
+        var mayAnswer = await HoldAsync("listUpcoming");
+
+        await _tab.ClickAsync("Upcoming");
+
+        await Expect(Find(".slow-answer")).ToBeVisibleAsync();
+        mayAnswer.SetResult();
+        await Expect(Find("#upcoming")).ToBeVisibleAsync();
+        await Expect(Find(".slow-answer")).ToHaveCountAsync(0);
+    }
+
     [Test]
     [Order(1)]
     public async Task What_became_of_an_order_is_found_although_it_is_gone()
@@ -193,6 +224,18 @@ internal sealed partial class ShopStoryTests
 
     [GeneratedRegex(@"\]\(|\*\*|`")]
     private static partial Regex Markup();
+
+    /// <summary>The node gets this call only when the result is set.</summary>
+    private async Task<TaskCompletionSource> HoldAsync(string call)
+    {
+        var mayAnswer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await _tab.Page.RouteAsync($"**/xcron/{call}*", async route =>
+        {
+            await mayAnswer.Task;
+            await route.ContinueAsync();
+        });
+        return mayAnswer;
+    }
 
     private ILocator Find(string selector, string? text = null) =>
         _tab.Page.Locator(selector, new() { HasText = text });

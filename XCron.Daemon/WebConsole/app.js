@@ -104,6 +104,7 @@ function drawFrame(page) {
     drawNavigation(),
     h('main', { id: 'main', tabindex: -1, class: connection.isGone && 'old' }, page.draw()),
     !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
+    Boolean(page.waits) && h('p', { key: 'waiting', class: 'slow-answer' }, text.loading),
     drawNotices(connection.isGone && [text.gone, time(connection.heard)]),
   ];
 }

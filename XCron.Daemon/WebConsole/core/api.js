@@ -3,7 +3,7 @@
 import { fromJson, toJson } from './exact-json.js';
 import { language, text } from './language.js';
 import { prefix } from './paths.js';
-import { redraw } from './router.js';
+import { redraw, waitFor } from './router.js';
 
 const KeyPlace = 'xcron-key';
 export const RefreshPlace = 'xcron-refresh';
@@ -158,8 +158,7 @@ export class Question {
    * @param {() => void} [show] Called for every answer, including unfinished ones.
    */
   async ask(parameters = {}, show = redraw) {
-    await this.#learn(parameters, show);
-    redraw();
+    await waitFor(this.#learn(parameters, show));
   }
 
   /**

@@ -11,6 +11,7 @@ import { ownPath, prefix } from './paths.js';
  * @property {() => string | undefined} [zone] The zone of its times, if it is about one periodic task.
  * @property {boolean} [isPolled] It shows things that change without an event.
  * @property {boolean} [isLoaded] Set after its first refresh.
+ * @property {number} [waits] For how many answers it waits.
  */
 
 /**
@@ -75,6 +76,16 @@ export async function navigate(address, how = 'pushState') {
 export function redraw() {
   if (!isDrawingDue) setTimeout(drawOrWait);
   isDrawingDue = true;
+}
+
+/** The open page says that it waits, until the answer has come. @param {Promise<void>} answer Never fails. */
+export async function waitFor(answer) {
+  const own = page ?? {};
+  own.waits = (own.waits ?? 0) + 1;
+  redraw();
+  await answer;
+  own.waits--;
+  redraw();
 }
 
 function drawOrWait() {

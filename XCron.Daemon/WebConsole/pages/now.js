@@ -6,7 +6,7 @@ import { h } from '../core/elements.js';
 import { ahead, duration, now, number, setClock, text, textOf, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { areMany, drawFamilies } from '../parts/families.js';
+import { areMany, drawCounting, drawFamilies, FamilyCount } from '../parts/families.js';
 import { findingsOf } from '../parts/findings.js';
 import { addressOf, drawRunList, isHeld, linkTo } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, showsDay, switchZoom, zoom } from '../parts/time-axis.js';
@@ -29,7 +29,7 @@ export function open() {
   const lastHour = new Question('timeline', 5000);
   const axis = new Question('timeline');
   const chosenRuns = new Question('listRuns');
-  const comingFamilies = new Question('listFamilies', 2000);
+  const comingFamilies = new FamilyCount();
   const periodic = new Question('listTasks', 800);
   const next = new Question('listTasks', 800);
   const scheduled = new Question('listTasks', 800);
@@ -83,7 +83,7 @@ export function open() {
     }
     await Promise.all([
       periodic.refresh({ order: 'next_run', state: 'scheduled', type: Repeating, limit: Rows }),
-      comingFamilies.refresh({ state: 'scheduled', until: Math.floor(now() + 24 * Hour), merge: 'true' }),
+      comingFamilies.count('refresh', { state: 'scheduled', until: Math.floor(now() + 24 * Hour), merge: 'true' }),
     ]);
   };
 
@@ -128,6 +128,8 @@ export function open() {
         return [alarm, drawFirstTask()];
       }
       const coming = areMany(comingFamilies.data, Rows) ? comingFamilies.data : null;
+      const isCounting = comingFamilies.isOverdue && (next.data?.tasks.length ?? 0) > Rows;
+      const tasks = isCrowded() ? scheduled : next;
       return [
         top,
         counts && h('section', { key: 'axis', 'aria-label': text.axis.label },
@@ -138,7 +140,7 @@ export function open() {
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
         status.isAnswered && h('div', { id: 'columns', class: 'columns' },
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
-          drawNext(coming ? periodic : isCrowded() ? scheduled : next, coming),
+          drawNext(coming || isCounting ? periodic : tasks, coming, isCounting),
           counts && [drawTargets(targets), drawNodes(cluster.data?.members ?? [])]),
       ];
     },
@@ -199,8 +201,11 @@ function drawJobs(runs) {
     drawRunList(rows));
 }
 
-/** @param {Question<'listTasks'>} next @param {Answers['listFamilies'] | null} families */
-function drawNext(next, families) {
+/**
+ * @param {Question<'listTasks'>} next @param {Answers['listFamilies'] | null} families
+ * @param {boolean} isCounting
+ */
+function drawNext(next, families, isCounting) {
   const coming = (next.data?.tasks ?? []).filter(task => task.next_run_time && !isHeld(task)).slice(0, Rows);
   const tasks = holdStill('next', coming, task => task.task_id, 'columns');
   return h('section', { id: 'next', class: !next.isAnswered && 'awaited' },
@@ -209,6 +214,7 @@ function drawNext(next, families) {
     h('ul', { class: 'lines' }, tasks.map(task => h('li', { key: task.task_id },
       linkTo(task),
       h('span', { class: 'end' }, time(task.next_run_time), h('small', {}, ahead(task.next_run_time ?? 0))))),
+    isCounting && drawCounting(),
     drawFamilies(families, Rows / 2, '&order=next_run')));
 }
 

@@ -8,7 +8,7 @@ import { holdStill, navigate, redraw, release } from '../core/router.js';
 import { pause, remove, resume } from '../parts/actions.js';
 import { openHistory, pauseWithNote, repair, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { areMany, drawFamilies } from '../parts/families.js';
+import { areMany, drawCounting, drawFamilies, FamilyCount } from '../parts/families.js';
 import {
   drawHistory, drawProgress, drawSchedule, drawState, errorOf, linkTo, nameOf, needsRepair,
 } from '../parts/runs.js';
@@ -72,8 +72,10 @@ export function open() {
   const words = text.tasks;
   const list = new Search('listTasks', 800);
   const queues = new Question('listQueues');
-  const families = new Question('listFamilies', 2000);
+  const families = new FamilyCount(() => refold());
   let size = PageSize;
+  let hasHadSecondPage = false;
+  let isListFolded = false;
 
   /** The search. It is also in the address, so that it can be shared. */
   const wanted = Object.fromEntries(new URLSearchParams(location.search));
@@ -92,7 +94,9 @@ export function open() {
 
   // A family that would fill the page is one row, unless the reader looks for certain tasks.
   const isOverview = () => !wanted.q && !wanted.type && !wanted.family && !wanted.match;
-  const isFolded = () => isOverview() && areMany(families.data, PageSize);
+  const isCounting = () => families.isOverdue && hasHadSecondPage;
+  const isFolded = () => isOverview() && (isCounting() || areMany(families.data, PageSize));
+  const refold = () => isFolded() !== isListFolded && search();
   const filter = () => ({
     ...common(), q: wanted.q, type: isFolded() ? Repeating : wanted.type, family: wanted.family,
     match: wanted.match, order: wanted.order, limit: size,
@@ -100,9 +104,9 @@ export function open() {
 
   /** @param {'ask' | 'refresh'} how */
   const loadFamilies = async how => {
-    const wasFolded = isFolded();
-    if (isOverview()) await families[how]({ ...common(), merge: 'true' });
-    if (isFolded() !== wasFolded) await search();
+    hasHadSecondPage ||= Boolean(list.data?.next_cursor);
+    if (isOverview()) await families.count(how, { ...common(), merge: 'true' });
+    await refold();
   };
 
   /** Opens the run or the task that the text names, or else the only result. */
@@ -133,6 +137,7 @@ export function open() {
   };
 
   const search = async () => {
+    isListFolded = isFolded();
     await list.ask(filter(), () => {
       release('tasks');
       redraw();
@@ -273,7 +278,9 @@ export function open() {
         past?.drawFound(),
         isFolded() && h('section', { key: 'families', id: 'families', class: 'chosen-runs' },
           h('h2', {}, text.families.title),
-          h('ul', { class: 'lines' }, drawFamilies(families.data, FamiliesShown, location.search.replace('?', '&')))),
+          h('ul', { class: 'lines' },
+            isCounting() && drawCounting(),
+            drawFamilies(families.data, FamiliesShown, location.search.replace('?', '&')))),
         selected.size > 0 && h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },
           h('span', {}, words.selected(number(selected.size))),
           list.data?.next_cursor && h('button', { class: 'plain', onclick: selectMatching }, words.selectMatching),

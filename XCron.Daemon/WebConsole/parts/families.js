@@ -1,10 +1,54 @@
 // One-time tasks as one row for each family, so that orders do not hide the periodic tasks.
 
+import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
+import { redraw } from '../core/router.js';
 import { errorOf, linkTo } from './runs.js';
 
 /** @typedef {Answers['listFamilies'] | null} Families */
+
+/** Milliseconds for which a page waits for the families. */
+const Patience = 300;
+
+/**
+ * The count reads every one-time task, so it can take seconds. The rest of a page goes on meanwhile.
+ * @extends {Question<'listFamilies'>}
+ */
+export class FamilyCount extends Question {
+  #open = 0;
+  #hasBeenSlow = false;
+
+  /** @param {() => unknown} [counted] Called after each count. */
+  constructor(counted = () => {}) {
+    super('listFamilies', 2000);
+    this.counted = counted;
+  }
+
+  /** Whether the first answer takes long. */
+  get isOverdue() {
+    return this.#hasBeenSlow && this.#open > 0 && !this.isAnswered;
+  }
+
+  /**
+   * Returns when the answer has come, or has taken too long.
+   * @param {'ask' | 'refresh'} how @param {Record<string, any>} parameters
+   */
+  async count(how, parameters) {
+    if (how === 'refresh' && this.#open > 0) return;
+    this.#open++;
+    const answer = this[how](parameters).then(async () => {
+      this.#open--;
+      await this.counted();
+      redraw();
+    });
+    await Promise.race([answer, new Promise(resolve => setTimeout(resolve, Patience))]);
+    this.#hasBeenSlow = this.#open > 0;
+    redraw();
+  }
+}
+
+export const drawCounting = () => h('li', { key: 'counting', class: 'quiet' }, text.families.counting);
 
 /** Whether rows of families are shorter than rows of tasks. @param {Families} list @param {number} [few] */
 export const areMany = (list, few = 1) => Boolean(list?.other_tasks || list?.families.some(one => one.tasks > few));

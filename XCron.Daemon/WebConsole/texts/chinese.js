@@ -292,6 +292,7 @@ export const chinese = {
 
   families: {
     title: '一次性任务，按族归类',
+    counting: '正在统计一次性任务…',
     failing: count => `${count} 个失败：`,
     rest: count => `其他族还有 ${count} 个任务`,
   },

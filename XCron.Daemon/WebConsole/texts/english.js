@@ -302,6 +302,7 @@ export const english = {
 
   families: {
     title: 'One-time tasks, by family',
+    counting: 'Counting the one-time tasks…',
     failing: (count = '') => `${count} failing: `,
     rest: (count = '') => `${count} tasks in other families`,
   },
