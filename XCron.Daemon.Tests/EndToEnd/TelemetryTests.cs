@@ -121,6 +121,26 @@ internal sealed class TelemetryTests : DaemonFixture
         Assert.That(daemon.Output, Does.Not.Contain("could not be sent"));
     }
 
+    /// <summary>Most metrics have room for only a few series. The library would add up the others in one.</summary>
+    [Test]
+    public async Task Each_of_many_queues_has_its_own_series()
+    {
+        const int Queues = 50;
+        var daemon = await Daemons.StartOneAsync();
+        using var client = new HttpClient();
+        for (var queue = 0; queue < Queues; queue++)
+        {
+            using var body = new StringContent($$"""{"name": "queue{{queue}}", "max_concurrent": 1}""");
+            using var answer = await client.PostAsync(new Uri($"{daemon.HttpAddress}/xcron/setQueue"), body);
+            answer.EnsureSuccessStatusCode();
+        }
+
+        var prometheus = await client.GetStringAsync(new Uri($"http://127.0.0.1:{daemon.Ports.Monitor}/metrics"));
+
+        Assert.That(prometheus.Split("xcron_run_waiting{queue=\"queue"), Has.Length.EqualTo(Queues + 1));
+        Assert.That(prometheus, Does.Not.Contain("otel_metric_overflow"));
+    }
+
     [Test]
     [Category("Slow")]
     public async Task A_collector_that_is_not_there_delays_nothing_and_is_told_of()

@@ -112,6 +112,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
         Scheduler.Firing.StartTiming();
         var access = Scheduler.ApiParts.State;
         var zones = new ZoneUpdates(Scheduler.State, access.Replica, access.Time, _logger);
+        var memory = new RestingMemory(new RestingMemory.OwnHeap(), () => Scheduler.Firing.Timing.DueSoonCount > 0);
         _loops =
         [
             .. Scheduler.Start(_stopping.Token),
@@ -120,6 +121,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
             zones.RunAsync(_stopping.Token),
             new TurnGuard("Reading the keys of the issuer", access.Time, _logger)
                 .RepeatAsync(RefreshIssuerAsync, SampleInterval, _stopping.Token),
+            new TurnGuard("Giving memory back", access.Time, _logger)
+                .RepeatAsync(memory.TurnAsync, RestingMemory.Interval, _stopping.Token),
             new RecoveryNotes(_options.RaftDir).RecordAsync(access, _logger, _stopping.Token),
             Scheduler.Readiness.ReportAsync(_logger, _stopping.Token),
         ];

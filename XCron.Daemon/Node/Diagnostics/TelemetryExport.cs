@@ -27,6 +27,11 @@ internal static class TelemetryExport
     /// <summary>How many different names the metrics of single tasks can have while the process runs.</summary>
     private const int MaxTaskNames = 20_000;
 
+    /// <summary>The same for other labels whose values are not known in advance, such as the names of queues.</summary>
+    private const int MaxOpenLabels = 2000;
+
+    private const int MaxFixedLabels = 32;
+
     /// <param name="builder">The host of the process. Its configuration gets only OpenTelemetry's environment
     /// variables.</param>
     /// <param name="env">The label of the installation.</param>
@@ -44,8 +49,7 @@ internal static class TelemetryExport
                 .AddEnvironmentVariableDetector())
             .WithMetrics(metrics => metrics
                 .AddMeter(DaemonMetrics.MeterName, RaftMeter, RuntimeMeter)
-                .AddView("xcron.task.last_success_timestamp", ByTaskName())
-                .AddView("xcron.task.outstanding", ByTaskName())
+                .AddView(static metric => new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(metric.Name) })
                 .AddPrometheusExporter(exporter => exporter.ScopeInfoEnabled = false));
         if (variables.Endpoints.Length == 0)
             return;
@@ -74,8 +78,17 @@ internal static class TelemetryExport
         services.GetRequiredService<MeterProvider>();
     }
 
-    /// <summary>The library never forgets a task's name, and by default has room for 2,000 in each metric.</summary>
-    private static MetricStreamConfiguration ByTaskName() => new() { CardinalityLimit = MaxTaskNames };
+    /// <summary>
+    /// The library reserves memory for the series of each metric at the start, and never forgets one. Its default of
+    /// 2,000 for every metric takes 13 MB.
+    /// </summary>
+    private static int MaxSeriesOf(string metric) => metric switch
+    {
+        "xcron.task.last_success_timestamp" or "xcron.task.outstanding" => MaxTaskNames,
+        "xcron.run.waiting" or "xcron.run.running" or "xcron.queue.oldest_wait" => MaxOpenLabels,
+        "xcron.requests" or "xcron.raft.lag" or "dotnet.exceptions" => MaxOpenLabels,
+        _ => MaxFixedLabels,
+    };
 
     /// <summary>
     /// Returns the settings of one signal's exporter, or null if the signal is not exported. The library can read the

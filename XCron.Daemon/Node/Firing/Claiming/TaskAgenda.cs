@@ -81,7 +81,10 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>The tasks whose time has not come.</summary>
-    public int ArmedCount => _wheel.Count - _deferredOverdue.Count + _readyQueues.Count - _readyQueues.DueCount;
+    public int ArmedCount => _wheel.Count - _deferredOverdue.Count + DueSoonCount;
+
+    /// <summary>Those of them that are due within about <see cref="SortAheadMs"/>.</summary>
+    public int DueSoonCount => _readyQueues.Count - _readyQueues.DueCount;
 
     /// <summary>The due tasks that are not claimed yet, without <see cref="QueuedCount"/>.</summary>
     public int OverdueCount =>

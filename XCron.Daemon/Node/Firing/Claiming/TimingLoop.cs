@@ -60,6 +60,7 @@ internal sealed class TimingLoop(
 
     // Written by the loop, and read for metrics.
     private int _armedCount;
+    private int _dueSoonCount;
     private int _waitingCount;
     private long _oldestOverdueMs;
     private int _replacedDone;
@@ -84,6 +85,9 @@ internal sealed class TimingLoop(
     public UnknownZones Zones { get; } = new(tasks);
 
     public int ArmedCount => Volatile.Read(ref _armedCount);
+
+    /// <inheritdoc cref="TaskAgenda.DueSoonCount"/>
+    public int DueSoonCount => Volatile.Read(ref _dueSoonCount);
 
     public int OverdueCount => load.OverdueTasks;
 
@@ -300,6 +304,7 @@ internal sealed class TimingLoop(
     private void PublishFigures()
     {
         Volatile.Write(ref _armedCount, Agenda.ArmedCount);
+        Volatile.Write(ref _dueSoonCount, Agenda.DueSoonCount);
         load.OverdueTasks = Agenda.OverdueCount;
         Volatile.Write(ref _waitingCount, Agenda.QueuedCount);
         Volatile.Write(ref _lastTurn, time.GetTimestamp());
