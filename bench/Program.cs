@@ -9,6 +9,7 @@ using bench.Operation;
 using bench.Raft;
 using bench.Recipes;
 using bench.Runs;
+using bench.Small;
 using BenchmarkDotNet.Running;
 
 switch (args)
@@ -45,6 +46,8 @@ switch (args)
         return await CreatesProfile.RunAsync(options);
     case ["scale", .. var options]:
         return await ScaleProfile.RunAsync(options);
+    case ["small", .. var options]:
+        return await SmallProfile.RunAsync(options);
     case ["queues", .. var options]:
         return await QueueProfile.RunAsync(options);
     case ["steady", .. var options]:

@@ -16,13 +16,14 @@ internal sealed class AbLoad
     private readonly bool _keepAlive;
     private readonly byte[] _request;
 
-    public AbLoad(int[] ports, bool keepAlive)
+    /// <param name="dueSeconds">When the tasks are due. By default, that is in ten days.</param>
+    public AbLoad(int[] ports, bool keepAlive, long? dueSeconds = null, string url = "http://127.0.0.1:9/x")
     {
         _targets = Array.ConvertAll(ports, port => new IPEndPoint(IPAddress.Loopback, port));
         _keepAlive = keepAlive;
-        var due = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 864_000;
+        var due = dueSeconds ?? TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 864_000;
         var body = "{\"type\":1,\"format\":\"" + due
-            + "\",\"callback\":{\"url\":\"http://127.0.0.1:9/x\",\"body\":{\"mail_id\":1001}}}";
+            + "\",\"callback\":{\"url\":\"" + url + "\",\"body\":{\"mail_id\":1001}}}";
         _request = Encoding.ASCII.GetBytes(
             "POST /xcron/createTask HTTP/1." + (keepAlive ? "1" : "0") + "\r\nHost: 127.0.0.1\r\n"
             + $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}");

@@ -9,27 +9,10 @@ internal sealed class ServerFigures(ServerProcess server)
 
     private static readonly TimeSpan ScrapeAge = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>VmRSS.</summary>
-    public double ResidentMegabytes()
-    {
-        const double BytesPerUnit = 1024; // The line is in kB.
-        var line = File.ReadLines($"/proc/{server.ProcessId}/status")
-            .First(line => line.StartsWith("VmRSS:", StringComparison.Ordinal));
-        var kilobytes = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[^2];
-        return double.Parse(kilobytes, CultureInfo.InvariantCulture) * BytesPerUnit / BytesPerMegabyte;
-    }
+    public double ResidentMegabytes() => new ProcessFigures(server.ProcessId).ResidentMegabytes();
 
-    /// <summary>Returns the processor time since the start. It does not depend on how busy the machine is.</summary>
-    public double ProcessorSeconds()
-    {
-        const int TicksPerSecond = 100; // USER_HZ
-        const int UserColumn = 11;
-        var stat = File.ReadAllText($"/proc/{server.ProcessId}/stat");
-        var columns = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-        var ticks = long.Parse(columns[UserColumn], CultureInfo.InvariantCulture)
-            + long.Parse(columns[UserColumn + 1], CultureInfo.InvariantCulture);
-        return (double)ticks / TicksPerSecond;
-    }
+    /// <inheritdoc cref="ProcessFigures.ProcessorSeconds"/>
+    public double ProcessorSeconds() => new ProcessFigures(server.ProcessId).ProcessorSeconds();
 
     /// <summary>Returns the size of the log from the daemon's metrics.</summary>
     public Task<double> LogBytesAsync(HttpClient client) => MetricAsync(client, "xcron_raft_log_size_bytes");

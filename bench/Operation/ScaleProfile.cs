@@ -154,7 +154,8 @@ internal static class ScaleProfile
         string[] calls =
         [
             "stats", "status", "listTasks?order=next_run&limit=12", "listTasks?last_run=failed&type=1",
-            "listFamilies?last_run=failed", "listTasks?order=next_run&type=1&limit=6", "listFamilies",
+            "listFamilies?last_run=failed", "listTasks?order=next_run&type=1&limit=6", "listTasks?type=1",
+            "listQueues", "listFamilies",
         ];
         foreach (var call in calls)
         {
