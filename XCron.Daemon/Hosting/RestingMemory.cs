@@ -9,12 +9,12 @@ namespace XCron.Daemon.Hosting;
 internal sealed class RestingMemory(RestingMemory.IHeap heap, Func<bool> isRunDueSoon)
 {
     /// <summary>A node that allocates more in one interval is busy. An idle one allocates a quarter of it.</summary>
-    public const long BusyBytes = 8 << 20;
+    public const long BusyBytes = 4 << 20;
 
     /// <summary>A larger heap is not compacted, because that would stop the node for too long.</summary>
     public const long MaxCompactedBytes = 64 << 20;
 
-    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private long _allocatedBefore;
 
