@@ -1,11 +1,13 @@
 // The manual as a web site. Its menu is README.md, as in the console. .ci/site builds it.
 
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import process from 'node:process';
 
 /** The page of the repository on the web, with a / at its end. Links to files outside the manual lead there. */
 const repository = process.env.SITE_REPOSITORY ?? 'https://repository.invalid/';
+
+const base = process.env.SITE_BASE ?? '/';
 
 /** @param {string} page The path of a page in docs. @param {string} target One of its links. */
 function linkOf(page, target) {
@@ -23,6 +25,21 @@ function menuOf(page) {
     items: [...part.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)]
       .map(([, text, target]) => ({ text, link: linkOf(page, target) })),
   }));
+}
+
+/**
+ * Writes llms.txt, which is the menu for language models, and puts the Markdown of each page beside its HTML.
+ * @param {{ srcDir: string, outDir: string, pages: string[] }} site
+ */
+function writeForModels({ srcDir, outDir, pages }) {
+  for (const page of pages) cpSync(posix.join(srcDir, page), posix.join(outDir, page));
+  const [introduction, ...sections] = readFileSync(posix.join(srcDir, 'README.md'), 'utf8').split(/^(?=## )/m);
+  const summary = introduction.split('\n\n')[1].split('. ')[0];
+  const menu = sections.join('').replace(/\]\((.+?)\)/g, (_, target) => {
+    const link = linkOf('README.md', target);
+    return `](${link.startsWith('/') ? posix.join(base, link) : link})`;
+  });
+  writeFileSync(posix.join(outDir, 'llms.txt'), `# xcron\n\n> ${summary}.\n\n${menu}`);
 }
 
 /** As GitHub makes it. @param {string} title */
@@ -51,7 +68,8 @@ function rewriteLinks({ tokens, env }) {
 
 export default {
   title: 'xcron',
-  base: process.env.SITE_BASE ?? '/',
+  base,
+  buildEnd: writeForModels,
   srcExclude: ['internals/**'],
   rewrites: { 'README.md': 'index.md', 'zh/README.md': 'zh/index.md' },
   ignoreDeadLinks: 'localhostLinks',
