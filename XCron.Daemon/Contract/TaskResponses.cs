@@ -92,8 +92,8 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("For retryRun: true if the time is known to need a success.")]
     public bool Owed { get; init; }
 
-    [Description("For retryRun: true if the time needed no success, for example because it was dismissed. Also "
-        + "with forgotten, because unless_settled refuses both.")]
+    [Description("For retryRun: true if the time needed no success, for example because it was dismissed. It is "
+        + "also true whenever forgotten is true.")]
     public bool Settled { get; init; }
 
     [Description("For retryRun: true if it is unknown whether the time is done, because the task has forgotten it.")]
