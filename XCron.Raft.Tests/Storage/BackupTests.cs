@@ -45,6 +45,31 @@ internal sealed class BackupTests
     }
 
     [Test]
+    public void A_directory_that_has_only_the_folder_of_damaged_files_is_not_restored_into()
+    {
+        using var folder = new TemporaryDirectory();
+        Directory.CreateDirectory(Path.Combine(folder.Path, "damaged-001"));
+
+        Assert.That(
+            () => RaftDirectory.Restore(folder.Path, new MemoryStream(_backup), Self.Address),
+            Throws.InvalidOperationException.With.Message.Contains("not empty"));
+    }
+
+    [Test]
+    public async Task A_backup_that_arrives_in_small_pieces_is_restored()
+    {
+        using var folder = new TemporaryDirectory();
+
+        RaftDirectory.Restore(folder.Path, new TricklingStream(_backup), Self.Address);
+
+        using var directory = RaftDirectory.Open(folder.Path);
+        var state = new SumMachine();
+        await using var node = await RaftNode.StartAsync(directory, new(), state, new GrpcRaftTransport(new()));
+        await node.ProposeAsync(new byte[] { 1 });
+        Assert.That(state.Sum, Is.EqualTo(8));
+    }
+
+    [Test]
     public void A_backup_that_is_cut_or_damaged_anywhere_is_refused()
     {
         for (var at = 0; at < _backup.Length; at++)
@@ -107,5 +132,15 @@ internal sealed class BackupTests
         using var directory = RaftDirectory.OpenOn("data", disk);
 
         Assert.That(directory.RequireLog, Throws.TypeOf<LogDamagedException>());
+    }
+
+    /// <summary>Like a stream from the network, it returns less than the reader has room for.</summary>
+    private sealed class TricklingStream(byte[] content) : MemoryStream(content)
+    {
+        private const int PieceBytes = 32;
+
+        // In a subclass of MemoryStream, the method for spans calls this one too.
+        public override int Read(byte[] buffer, int offset, int count) =>
+            base.Read(buffer, offset, Math.Min(count, PieceBytes));
     }
 }

@@ -30,6 +30,18 @@ internal sealed class DiskSyncTests
         Assert.That(DiskSync.SyncFully(file, _ => results.Dequeue(), _ => plain), Is.EqualTo(expected));
     }
 
+    /// <summary>After a failure, the system counts the pages as written. So a second sync would succeed.</summary>
+    [Test]
+    public void A_sync_that_has_failed_is_not_tried_again()
+    {
+        using var file = new SafeFileHandle();
+        var results = new Queue<int>([InputOutputError, 0]);
+
+        var error = DiskSync.SyncFully(file, _ => results.Dequeue(), _ => results.Dequeue());
+
+        Assert.That((error, results.Count), Is.EqualTo((InputOutputError, 1)));
+    }
+
     [Test, Platform("Linux")]
     public void A_file_of_the_disk_reports_a_sync_that_has_failed()
     {
