@@ -102,16 +102,18 @@ internal sealed class LeaseTests
         Assert.That(world.Log.Tasks.Ownership.IsAlive(gone.Session), Is.False);
     }
 
-    [TestCase(20_000, 28_500)]
-    [TestCase(int.MaxValue, 45_000)]
+    /// <summary>If the log stops at once, the process never sees that its shards have gone to others.</summary>
+    [TestCase(1000, 20_000, 28_500)]
+    [TestCase(1000, int.MaxValue, 45_000)]
+    [TestCase(0, 20_000, 28_500)]
     public void A_process_whose_full_disk_stops_its_log_keeps_its_session_for_its_last_callbacks(
-        int callMs, int endedByMs)
+        int followsForMs, int callMs, int endedByMs)
     {
         var world = new SessionWorld(3);
         world.GoOn(5000);
         var full = world.Nodes[1];
         (full.IsDiskLow, full.IsCalling) = (true, true);
-        world.GoOn(1000);
+        world.GoOn(followsForMs);
         full.IsBehind = true;
         var (startMs, firstEndedMs, lastSendMs) = (world.NowMs, long.MaxValue, 0L);
 

@@ -264,8 +264,19 @@ internal sealed class Lease(
     /// log, but its renewals and results still reach the leader. It keeps its session, so no callback is repeated.
     /// </summary>
     private bool IsFinishing(IOwnerCondition condition) =>
-        condition.IsDiskFull && condition.IsCalling && !tasks.Ownership.Owners.Contains(self)
+        condition.IsDiskFull && condition.IsCalling && !KeepsShardsWithFullDisk()
         && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;
+
+    /// <summary>
+    /// Whether no other node can take the shards. It is not enough that this process still sees itself as an owner. Its
+    /// log can stop before the renewal that reports the full disk, and gives the shards away.
+    /// </summary>
+    private bool KeepsShardsWithFullDisk()
+    {
+        var owners = tasks.Ownership;
+        var hasReported = owners.Find(self.Node) is { LastRenewal.DiskFull: true };
+        return owners.Owners.Contains(self) && (hasReported || membership.IsAlone);
+    }
 
     private RenewSession Next(IOwnerCondition condition)
     {
