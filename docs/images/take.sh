@@ -11,7 +11,16 @@ programs=artifacts/bin
 dotnet $programs/XCron.Daemon/debug/XCron.Daemon.dll --raft_dir "$work/data" > "$work/server.log" &
 until curl -fs -o /dev/null http://127.0.0.1:9910/readyz; do sleep 0.2; done
 dotnet $programs/XCron.Demo/debug/XCron.Demo.dll > "$work/demo.log" &
-sleep 140 # until some runs have failed, and a time is outstanding
+sleep 20
+
+# The demo has four problems. An ordinary day has at most one, so the others are repaired.
+xcron() { dotnet $programs/XCron.Daemon/debug/XCron.Daemon.dll "$@"; }
+for task in settlement/paypal stock/sync-rotterdam reports/revenue-by-hour mail/abandoned-carts; do
+  xcron update "$task" --callback-url http://127.0.0.1:9101/repaired --yes
+  xcron retry "$task" --all --yes || true
+  xcron run "$task" --wait --yes || true
+done
+sleep 120 # until the chart has some minutes of runs
 
 # The console uses the system font. Use a fixed one, so that the screenshots look the same on every machine.
 mkdir "$work/fontconfig"
