@@ -254,17 +254,43 @@ internal sealed class ClockFaultTests
     {
         // Of two nodes, neither can overrule the other.
         var cluster = SimulatedCluster.Form(3, nodes: 2);
-        var options = ""","async":{"timeout":24,"heartbeat":8},"retry":{"max_attempts":1}""";
-        for (var i = 0; i < 60; i++)
-            cluster.Create("+20s", 2, options, SimulatedWorkers.Host);
+        CreateLongJobs(cluster);
         cluster.GoOn(2000);
 
         Set(cluster, cluster.Followers[0], -HourMs);
         cluster.GoOn(60_000);
 
+        RequireOnlySilentWorkersExpired(cluster);
+    }
+
+    /// <summary>A node doubts the jump for ten seconds, which is longer than the heartbeat.</summary>
+    [Test]
+    public void A_worker_is_not_silent_because_the_clock_has_jumped_ahead([Values(1, 3)] int nodes)
+    {
+        var cluster = SimulatedCluster.Form(3, nodes);
+        CreateLongJobs(cluster);
+        cluster.GoOn(21_000);
+
+        foreach (var machine in cluster.World.Machines)
+            Set(cluster, machine, HourMs);
+        cluster.GoOn(60_000);
+
+        RequireOnlySilentWorkersExpired(cluster, "silent since");
+    }
+
+    private static void CreateLongJobs(SimulatedCluster cluster)
+    {
+        var options = ""","async":{"timeout":24,"heartbeat":8},"retry":{"max_attempts":1}""";
+        for (var i = 0; i < 60; i++)
+            cluster.Create("+20s", 2, options, SimulatedWorkers.Host);
+    }
+
+    /// <param name="error">A part of the error of an expired job.</param>
+    private static void RequireOnlySilentWorkersExpired(SimulatedCluster cluster, string error = "(async.")
+    {
         var steady = cluster.History.Workers.FindAll(static worker => worker.Kind == WorkerKind.Steady);
-        var expired = cluster.History.Log.Where(static happened => happened.Kind == LogKind.Claim
-            && happened.After?.LastRun?.Error.Contains("(async.", StringComparison.Ordinal) == true)
+        var expired = cluster.History.Log.Where(happened => happened.Kind == LogKind.Claim
+            && happened.After?.LastRun?.Error.Contains(error, StringComparison.Ordinal) == true)
             .Select(static happened => happened.Task).ToList();
         using (Assert.EnterMultipleScope())
         {

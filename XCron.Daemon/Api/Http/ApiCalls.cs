@@ -197,6 +197,7 @@ internal static class ApiCalls
                 static scope => new ReportRunOperation(
                     scope.State, scope.Settings, scope.Budget, scope.Reports, scope.Parts.Observers.NoteOutage)),
             NeedsTime = true,
+            KeepsOldTime = true,
             Codes = ChangeCodes,
         });
 
@@ -604,6 +605,12 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     /// Whether its result depends on the current time too, although it must work before the clocks are compared.
     /// </summary>
     public bool UsesTime { get; init; }
+
+    /// <summary>
+    /// Whether it goes on with the old time while the node doubts a jump of its clock. A worker's report must, because
+    /// its heartbeat runs out by that time too.
+    /// </summary>
+    public bool KeepsOldTime { get; init; }
 
     /// <summary>The codes that the call can return in addition to the common ones.</summary>
     public IReadOnlyList<int> Codes { get; init; } = [];

@@ -169,8 +169,11 @@ internal sealed class ApiEndpoints
     }
 
     /// <summary>Null unless the call depends on the present time, and this node doubts it.</summary>
-    private TimeDoubt? DoubtFor(ApiCall call) =>
-        (call.NeedsTime || call.UsesTime) && _parts.TimeDoubt is { Exists: true } doubt ? doubt : null;
+    private TimeDoubt? DoubtFor(ApiCall call)
+    {
+        var wouldWait = (call.NeedsTime || call.UsesTime) && !call.KeepsOldTime;
+        return wouldWait && _parts.TimeDoubt is { Exists: true } doubt ? doubt : null;
+    }
 
     private static bool IsAudited(ApiCall call, HttpRequest request) =>
         call.Role >= ApiRole.Operate && HttpMethods.IsPost(request.Method);
