@@ -217,6 +217,7 @@ internal sealed partial class GuessTests
     [TestCase("POST /xcron/stopRun", "POST /xcron/cancelRun")]
     [TestCase("POST /xcron/createQueue", "POST /xcron/setQueue")]
     [TestCase("POST /xcron/cancelTask", "POST /xcron/deleteTask with the JSON fields task_id, name")]
+    [TestCase("PATCH /tasks/7", "POST /xcron/updateTask with the JSON fields task_id, ")]
     [TestCase("GET /xcron/dlq", "GET /xcron/listRuns?status=failed")]
     [TestCase("POST /xcron/batchCreateTasks", "POST /xcron/createTasks with the JSON fields tasks")]
     [TestCase("GET /zzz", "paths under /xcron/ are createTask, ")]

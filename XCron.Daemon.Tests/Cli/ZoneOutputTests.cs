@@ -52,6 +52,19 @@ internal sealed class ZoneOutputTests : CommandFixture
     }
 
     [Test]
+    public async Task The_change_of_a_task_without_a_name_has_its_id_and_its_zone()
+    {
+        var created = await PostAsync(
+            "createTask",
+            $$"""{"format": "0 1 29 2 *", "timezone": "Asia/Shanghai", "callback": {"url": "{{Receiver.Url}}"} }""");
+        var id = created.GetProperty("task_id").GetString()!;
+
+        var update = await Berlin.RunAsync("update", id, "--schedule", "0 2 29 2 *", "--dry-run");
+
+        Assert.That(update.Output, Does.Contain($"update task {id}").And.Contain("\"0 2 29 2 *\" (Asia/Shanghai)"));
+    }
+
+    [Test]
     public async Task Today_is_the_day_in_the_zone_of_the_task()
     {
         await CreateInShanghaiAsync("today");

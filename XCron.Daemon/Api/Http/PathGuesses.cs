@@ -35,7 +35,10 @@ internal static partial class PathGuesses
         var names = (body ?? call.Binding?.Query)?.AllowedNames ?? [];
         if (names.Count == 0)
             return Wording.None;
-        var listed = string.Join(", ", names.Count > MaxInputs ? [.. names.Take(MaxInputs), "…"] : names);
+
+        // A long list is cut, but must keep the field that selects the task.
+        var first = names.OrderBy(static name => name != "task_id").Take(MaxInputs);
+        var listed = string.Join(", ", names.Count > MaxInputs ? [.. first, "…"] : names);
         return body is null ? GuessRefusals.WithParameters(listed) : GuessRefusals.WithFields(listed);
     }
 

@@ -44,15 +44,18 @@ internal sealed class PlanView(Invocation cli)
         Write();
     }
 
-    public async Task ShowAsync(ApplyChange change)
+    /// <param name="change">The change of one task or calendar.</param>
+    /// <param name="taskId">Needed for a task that may have no name.</param>
+    public async Task ShowAsync(ApplyChange change, string? taskId = null)
     {
-        await AddAsync(change);
+        await AddAsync(change, taskId);
         Write();
     }
 
-    private async Task AddAsync(ApplyChange change)
+    private async Task AddAsync(ApplyChange change, string? taskId = null)
     {
-        await FindZonesAsync(change);
+        var (key, label) = change.Name.Length == 0 && taskId is not null ? ("task_id", taskId) : ("name", change.Name);
+        await FindZonesAsync(change, key, label);
         var times = cli.Times.In(_newZone ?? _oldZone);
         var verb = change.Action switch
         {
@@ -60,7 +63,7 @@ internal sealed class PlanView(Invocation cli)
             "delete" => Styled.Red("- delete "),
             _ => Styled.Yellow($"~ {change.Action} "),
         };
-        Line(verb, $"{change.Kind} ", Styled.Bold(change.Name));
+        Line(verb, $"{change.Kind} ", Styled.Bold(label));
 
         // The type is never shown. The name and the set are shown only in an update, where they can change.
         foreach (var field in change.Fields.Union(change.After?.Keys ?? []).Union(change.Before?.Keys ?? []))
@@ -89,14 +92,14 @@ internal sealed class PlanView(Invocation cli)
         string TimeOf(Moment time) => $"{cli.Times.Beside(times, time)} ({times.Relative(time)})";
     }
 
-    private async Task FindZonesAsync(ApplyChange change)
+    private async Task FindZonesAsync(ApplyChange change, string key, string label)
     {
         _oldZone = change.Before?.GetValueOrDefault("timezone")?.Parse().GetString();
         _newZone = change.After?.GetValueOrDefault("timezone")?.Parse().GetString();
         var showsTimes = (change.NextRunBefore ?? change.NextRunAfter) is not null
             || change.Fields.Any(static field => field is "format" or "start_at" or "end_at");
         if (change is { Kind: "task", Action: not "create" } && showsTimes && (_oldZone ?? _newZone) is null)
-            _oldZone = _newZone = await _zones.FindAsync("name", change.Name);
+            _oldZone = _newZone = await _zones.FindAsync(key, label);
     }
 
     private static string[] DatesOf(JsonElement? dates) =>

@@ -47,7 +47,7 @@ internal static class CliProgram
             }
 
             var path = command.Options.Contains(OutputFile.Option) ? parsed.GetValue(OutputFile.Option) : null;
-            if (path is "json" or "yaml" or "csv" or "toml" or "wide")
+            if (path is "json" or "yaml" or "csv" or "toml" or "wide" or "name" or "table" or "text")
                 terminal.Warn($"--output names a file, so this writes the file \"{path}\". For JSON, use --json");
             return path is not null
                 ? await OutputFile.WriteAsync(path, file => InvokeAsync(shell with { Terminal = terminal.Into(file) }))

@@ -134,7 +134,7 @@ internal static class UpdateCommand
         // The request is a JSON object. This adds dry_run before its closing brace.
         var plan = await SendAsync(cli, $"{request[..^1]},\"dry_run\":true}}", isDryRun: true);
         foreach (var change in plan.Data.Changes ?? [])
-            await new PlanView(cli).ShowAsync(change);
+            await new PlanView(cli).ShowAsync(change, task.TaskId);
         if (plan.Data.Changes is not [_, ..] || cli.IsDryRun)
         {
             cli.Report(
