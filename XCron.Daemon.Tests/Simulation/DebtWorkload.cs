@@ -200,7 +200,9 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
             var lines = text.Split('\n').Where(line => line.Contains("\"task\":", StringComparison.Ordinal)
                 && !line.StartsWith("{\"failed_run\"", StringComparison.Ordinal)
                 && line.Contains($"\"name\":\"{chain.Name}", StringComparison.Ordinal));
-            var backup = new ChainBackup(chain.Name, NowMs, string.Join('\n', lines));
+
+            // A step can still follow in this millisecond, and the backup does not have it.
+            var backup = new ChainBackup(chain.Name, NowMs - 1, string.Join('\n', lines));
             Later(20 * UnitMs, backup, backup => _client.AskOnce(
                 "changeTasks", 0, $$"""{"action":"delete","name_prefix":"{{chain.Name}}"}""",
                 () => Later(20 * UnitMs, backup, backup => Restore(chain, backup))));
