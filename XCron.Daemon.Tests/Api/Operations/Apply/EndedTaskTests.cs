@@ -60,6 +60,29 @@ internal sealed class EndedTaskTests
         Assert.That(answer.Message, Does.Contain("has passed; must be later than now"));
     }
 
+    [TestCase("* * * * * *", "@every 2s")]
+    [TestCase("@every 2s", "* * * * * *")]
+    [TestCase("*/3 * * * * *", "* * * * * *")]
+    public async Task A_calendar_gives_no_run_to_a_new_schedule_of_an_ended_task(string first, string second)
+    {
+        var options = $$""" "calendar": "cn", "end_at": "{{(_world.Clock.NowMs / 1000) + 5}}" """;
+        await _world.ApplyAsync(CalendarOfEveryDay("2001-01-01"), Item("a", first, options));
+        await _world.PassAsync(10);
+        var calls = _world.Calls.Count;
+
+        var changed = await _world.PostAsync("apply", Request("", Item("a", second, options)));
+        await _world.ApplyAsync(CalendarOfEveryDay("2001-01-02"), Item("a", first, options));
+        await _world.PassAsync(10);
+
+        Assert.That(changed.Message, Does.Contain("has passed; must be later than now"));
+        Assert.That(_world.Calls, Has.Count.EqualTo(calls).And.Not.Empty);
+
+        static string CalendarOfEveryDay(string except) => $$"""
+            "calendars": [{"name": "cn", "weekdays": ["mon", "tue", "wed", "thu", "fri", "sat", "sun"],
+                           "off": ["{{except}}"]}]
+            """;
+    }
+
     [Test]
     public async Task A_later_end_makes_the_task_run()
     {

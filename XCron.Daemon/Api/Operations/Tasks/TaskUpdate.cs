@@ -94,8 +94,12 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
             || (isSameInterval && !task.IsSet(TaskFields.Calendar) && TaskCalendar.IsSameRule(in task, in before));
 
         // The log has no update that takes away a due time. So only a task that has finished can get a past end_at.
+        // Such an update also cannot replace the plan of a calendar. By the old plan, the new schedule would look as if
+        // it had missed runs, and the next change of the calendar would send them.
         var endAtMs = task.Number(TaskFields.EndAt);
-        task.MayHaveEnded &= record.IsFinished && endAtMs != 0 && endAtMs <= nowMs;
+        var hasPastEnd = endAtMs != 0 && endAtMs <= nowMs;
+        var keepsPlan = record.Plan is not null && task.IsSet(TaskFields.Calendar);
+        task.MayHaveEnded &= record.IsFinished && hasPastEnd && !keepsPlan;
         var movesRuns = !task.MayHaveEnded && (!hasSameTimes || IsMoved(in task, in before, record));
         if ((hasSameTimes || isSameInterval) && task.IsSame(TaskFields.StartAt, in before))
             task.KeptDueMs = record.NextDueMs;
