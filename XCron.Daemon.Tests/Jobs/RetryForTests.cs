@@ -156,6 +156,22 @@ internal sealed class RetryForTests : IDisposable
         Assert.That(states, Is.EqualTo(["backing_off", "catching_up", "healthy"]));
     }
 
+    [TestCase("http://shop.test/new", 0)]
+    [TestCase($"http://shop.test/{Name}", 2)]
+    public async Task An_endpoint_counts_only_the_failures_that_were_sent_to_it(string url, int failed)
+    {
+        await _world.CreateAsync(Name, "+1s", """ "retry": {"max_attempts": 2} """);
+        await _world.PassAsync(10);
+
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.DoAsync("updateTask", $$"""{"name": "{{Name}}", "callback": {"url": "{{url}}"} }""");
+        await _world.DoAsync("retryRun", $$"""{"run_id": "{{RunId}}"}""");
+        await _world.PassAsync(1);
+
+        var endpoint = (await _world.GetAsync("targets")).GetProperty("endpoints")[0];
+        Assert.That((Text(endpoint, "failed"), Text(endpoint, "requests")), Is.EqualTo(($"{failed}", $"{failed + 1}")));
+    }
+
     [Test]
     public async Task Orders_that_always_fail_are_no_backlog_that_catches_up()
     {

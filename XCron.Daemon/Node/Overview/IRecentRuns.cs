@@ -29,7 +29,7 @@ internal interface IRecentRuns
 
     ILookup<long, FinishedRun> ReadAttempts(TaskId task);
 
-    ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts();
+    (KeptAttempt[] Kept, long ForgottenUntilMs) ReadAllAttempts();
 
     void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps);
 }

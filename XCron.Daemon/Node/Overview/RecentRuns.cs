@@ -36,7 +36,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly RunQueue<TaskRun> _latest = new(KeyIfReopenable);
     private readonly RunQueue<TaskRun> _failed = new(KeyIfReopenable);
     private readonly HashSet<TaskId> _open = [];
-    private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
+    private readonly Queue<KeptAttempt> _attempts = new();
     private readonly FailingTasks _failing = new();
     private readonly ExpiredTasks _expired = new();
     private readonly OutcomeCounts _outcomes = new();
@@ -122,11 +122,14 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public void AttemptFailed(TaskId task, FinishedRun attempt)
     {
+        var record = tasks.Find(task);
+        var run = record?.Runs.Find(attempt.Sequence);
+        var url = run is null ? "" : TaskRun.Of(record!, run).Shorten(MaxCharacters).Url;
         lock (_lock)
         {
             if (_attempts.Count == MaxKeptAttempts)
                 _attempts.Dequeue();
-            _attempts.Enqueue((task, TaskRun.Shorten(attempt, MaxCharacters)));
+            _attempts.Enqueue(new(task, TaskRun.Shorten(attempt, MaxCharacters), url));
         }
     }
 
@@ -313,7 +316,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     }
 
     /// <summary>Returns the kept attempts of all tasks, and the latest end that a forgotten attempt can have.</summary>
-    public ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts()
+    public (KeptAttempt[] Kept, long ForgottenUntilMs) ReadAllAttempts()
     {
         lock (_lock)
             return ([.. _attempts], _attempts.Count < MaxKeptAttempts ? 0 : _attempts.Peek().Attempt.EndMs);

@@ -49,20 +49,20 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 
     /// <summary>
     /// The attempts that were sent and have ended, by endpoint. A run has only its last attempt. The earlier ones come
-    /// from failedAttempts, which can have the last one too, so that is left out there.
+    /// from failedAttempts, which can have the last one too, so that is left out there. So are the attempts that went
+    /// to an earlier URL of the task.
     /// </summary>
-    private static ILookup<string, FinishedRun> AttemptsOf(
-        List<TaskRun> runs, (TaskId Task, FinishedRun Attempt)[] failedAttempts)
+    private static ILookup<string, FinishedRun> AttemptsOf(List<TaskRun> runs, KeptAttempt[] failedAttempts)
     {
         var earlier =
-            failedAttempts.ToLookup(static one => (one.Task, one.Attempt.Sequence), static one => one.Attempt);
+            failedAttempts.ToLookup(static one => (one.Task, one.Attempt.Sequence, one.Url), static one => one.Attempt);
         var all =
             from run in runs
             where run.Url.Length > 0
             let endpoint = EndpointUrl.Of(Encoding.UTF8.GetBytes(run.Url))
             let last = run.Ended ?? run.Open!.LastAttempt
-            from attempt in earlier[(run.Task, run.Cursor.Sequence)].Where(one => one.Attempt != last?.Attempt)
-                .Append(last)
+            from attempt in earlier[(run.Task, run.Cursor.Sequence, run.Url)]
+                .Where(one => one.Attempt != last?.Attempt).Append(last)
             where attempt is { StartMs: > 0, Status: RunStatus.Ok or RunStatus.Failed }
             select (Endpoint: endpoint, Attempt: attempt);
         return all.ToLookup(static one => one.Endpoint, static one => one.Attempt!, StringComparer.Ordinal);

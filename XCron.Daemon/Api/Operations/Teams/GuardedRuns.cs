@@ -37,7 +37,7 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public (int Tasks, long SinceMs) ReadFailing() => throw new OutsidePrefixException(guard.WholeCluster);
 
-    public ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts() =>
+    public (KeptAttempt[] Kept, long ForgottenUntilMs) ReadAllAttempts() =>
         throw new OutsidePrefixException(guard.WholeCluster);
 
     public void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps) =>
