@@ -10,7 +10,8 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class NeglectWorkload(SimulationPlan plan, SimulationWorld world)
 {
-    public const long SampleMs = 30_000;
+    /// <summary>A problem that is gone for ten seconds gets an all-clear, so the samples must see such a gap.</summary>
+    public const long SampleMs = 10_000;
 
     /// <summary>In the names of the tasks that have "alert": false.</summary>
     public const string Quiet = "/quiet/";
