@@ -1,7 +1,6 @@
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Api.Operations.Overview;
