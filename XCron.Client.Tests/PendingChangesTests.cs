@@ -41,10 +41,13 @@ internal sealed class PendingChangesTests
         var names = Enumerable.Range(0, 1000).Select(static number => $"order/{number}").ToArray();
         var (paid, postponed, expired) = (names[..800], names[800..900], names[900..]);
 
+        // The relay may cancel a run just as its retry begins. That run then ends only when its heartbeat is overdue.
+        var held = new XCronTaskOptions { Queue = "held", RetryFor = Hour, JobHeartbeat = TimeSpan.FromSeconds(15) };
+
         // The paused queue stands for the outage, and so do the claims of an instance that has died.
         await _server.PostAsync("/xcron/setQueue", """{"name": "held", "paused": true}""");
-        await shop.Client.ScheduleManyAsync(names.Select(static name =>
-            XCronTask.After(name, TimeSpan.Zero, "job", options: new() { Queue = "held", RetryFor = Hour })));
+        await shop.Client.ScheduleManyAsync(
+            names.Select(name => XCronTask.After(name, TimeSpan.Zero, "job", options: held)));
         var replace = new XCronTaskOptions { Replace = true };
         await _db.InTransactionAsync(async open =>
         {
