@@ -431,6 +431,7 @@ internal sealed class ManagementTests
     [TestCase("04", Category = "Release")]
     [TestCase("05", Category = "Release")]
     [TestCase("09", Category = "Release")]
+    [TestCase("010", Category = "Release")]
     public async Task A_task_is_updated_on_the_server_of_an_earlier_release(string release)
     {
         if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)

@@ -10,6 +10,18 @@ namespace XCron.Daemon.Tests.Upgrades;
 /// <param name="Program">What starts its server.</param>
 internal sealed partial record Release(string Name, ClusterVersion Version, string[] Program)
 {
+    /// <summary>Skips the test unless a variable names that server, such as XCRON_TEST_SERVER_010 for 0.10.</summary>
+    public static async Task<Release> NamedAsync(string name)
+    {
+        var variable = $"XCRON_TEST_SERVER_{name.Replace(".", "", StringComparison.Ordinal)}";
+        var server = Environment.GetEnvironmentVariable(variable);
+        if (string.IsNullOrEmpty(server))
+            Assert.Ignore($"needs a server of xcron {name} in {variable}; .ci/released-server builds one");
+        var release = await OfServerAsync(server);
+        Assert.That(release.Name, Is.EqualTo(name), variable);
+        return release;
+    }
+
     /// <param name="path">An xcron_server, or an XCron.Daemon.dll.</param>
     public static async Task<Release> OfServerAsync(string path)
     {

@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;
@@ -10,32 +9,34 @@ namespace XCron.Daemon.Tests.Upgrades;
 [NonParallelizable]
 internal sealed class WayBackTests
 {
-    [TestCase(ClusterVersion.V02, "XCRON_TEST_SERVER_02")]
-    [TestCase(ClusterVersion.V03, "XCRON_TEST_SERVER_03")]
-    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04")]
-    [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
-    [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
-    [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
-    [TestCase(ClusterVersion.V08, "XCRON_TEST_SERVER_08")]
-    [TestCase(ClusterVersion.V09, "XCRON_TEST_SERVER_09")]
-    public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
-        ClusterVersion version, string variable) => await WayBack.CheckAsync(await ReleaseAsync(version, variable));
+    [TestCase("0.2")]
+    [TestCase("0.3")]
+    [TestCase("0.4")]
+    [TestCase("0.5")]
+    [TestCase("0.6")]
+    [TestCase("0.7")]
+    [TestCase("0.8")]
+    [TestCase("0.9")]
+    [TestCase("0.10")]
+    public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(string release) =>
+        await WayBack.CheckAsync(await Release.NamedAsync(release));
 
     /// <summary>Without a newer cluster version there is no switch, so the way back stays open.</summary>
-    [TestCase(ClusterVersion.V09, "XCRON_TEST_SERVER_09")]
-    public async Task All_nodes_can_go_back_to_a_release_that_has_the_newest_cluster_version(
-        ClusterVersion version, string variable) =>
-        await WayBack.CheckAsync(await ReleaseAsync(version, variable), upgradedNodes: 3);
+    [TestCase("0.9")]
+    [TestCase("0.10")]
+    public async Task All_nodes_can_go_back_to_a_release_that_has_the_newest_cluster_version(string release) =>
+        await WayBack.CheckAsync(await Release.NamedAsync(release), upgradedNodes: 3);
 
-    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04")]
-    [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
-    [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
-    [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
-    [TestCase(ClusterVersion.V08, "XCRON_TEST_SERVER_08")]
-    [TestCase(ClusterVersion.V09, "XCRON_TEST_SERVER_09")]
-    public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other(ClusterVersion version, string variable)
+    [TestCase("0.4")]
+    [TestCase("0.5")]
+    [TestCase("0.6")]
+    [TestCase("0.7")]
+    [TestCase("0.8")]
+    [TestCase("0.9")]
+    [TestCase("0.10")]
+    public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other(string release)
     {
-        var old = await ReleaseAsync(version, variable);
+        var old = await Release.NamedAsync(release);
         await using var daemons = new DaemonGroup();
         await daemons.StartThreeAsync(
             prepare: (daemon, place) => daemon.Program = place == 1 ? old.Program : DaemonProcess.ThisVersion);
@@ -60,15 +61,5 @@ internal sealed class WayBackTests
                 members.Length == 3 && members.All(member => member.IsVoter && member.Id != former.Id));
             await daemons[2].AssertHasTasksAsync([id]);
         }
-    }
-
-    private static async Task<Release> ReleaseAsync(ClusterVersion version, string variable)
-    {
-        var server = Environment.GetEnvironmentVariable(variable);
-        if (string.IsNullOrEmpty(server))
-            Assert.Ignore($"needs a server of xcron {version.Name()} in {variable}; .ci/released-server builds one");
-        var old = await Release.OfServerAsync(server);
-        Assert.That(old.Name, Is.EqualTo(version.Name()), variable);
-        return old;
     }
 }

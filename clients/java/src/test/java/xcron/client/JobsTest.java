@@ -81,6 +81,11 @@ public class JobsTest {
     }
 
     @Test
+    public void aServerOf010ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_010");
+    }
+
+    @Test
     public void aRunShowsItsBodyItsWorkerItsCauseAndItsLog() throws Exception {
         checkDetails("XCRON_TEST_SERVER");
     }
