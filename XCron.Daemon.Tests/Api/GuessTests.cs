@@ -69,6 +69,19 @@ internal sealed partial class GuessTests
         Assert.That((await world.GetAsync("queryTask?task_id=7")).GetProperty("type").GetInt32(), Is.EqualTo(2));
     }
 
+    [TestCase("")]
+    [TestCase("\"type\": 1,")]
+    [TestCase("\"type\": 2,")]
+    public async Task An_imported_timestamp_counts_from_its_create_time_whatever_the_type_says(string type)
+    {
+        using var world = new Jobs.JobWorld();
+        var task = $$"""{{{type}} "format": "1799999000", {{Callback}} }""";
+
+        var import = await world.DoAsync("import", $$"""{"task_id":"7","create_time":"1799990000","task":{{task}}}""");
+
+        Assert.That(world.Calls.Select(static call => call.Time), Is.EqualTo(["1799999000"]), import.ToString());
+    }
+
     [TestCase("v1", true)]
     [TestCase("v2", false)]
     public async Task Only_the_old_document_requires_the_type(string version, bool isRequired)

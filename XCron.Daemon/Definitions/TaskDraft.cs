@@ -70,6 +70,7 @@ internal struct TaskDraft
     /// <summary>How many fields the request has, with a value or with null.</summary>
     public readonly int NamedFields => BitOperations.PopCount(_given);
 
+    /// <summary>Final once the task is read. Unspecified if neither the request nor its format tells it.</summary>
     public readonly TaskType Type => (TaskType)Number(TaskFields.Type);
 
     public readonly bool IsOneShot => Type == TaskType.OneShot;

@@ -23,10 +23,17 @@ internal static class TaskJson
     public static FieldTable ShownOptions { get; } = FieldGroup.ShownTable(Options);
 
     /// <summary>
-    /// Reads the current object, and checks the type and range of each field. If this returns false, the reader's
-    /// <c>Error</c> has the reason.
+    /// Reads the current object, checks each field by itself, and infers the type of the task. If this returns false,
+    /// the reader's <c>Error</c> has the reason.
     /// </summary>
-    public static bool Read(ref StrictJson json, ref TaskDraft task) => TaskFields.Task.Read(ref json, ref task);
+    /// <param name="task">If it has a type already, as in an update, that type is the default.</param>
+    public static bool Read(ref StrictJson json, ref TaskDraft task)
+    {
+        if (!TaskFields.Task.Read(ref json, ref task))
+            return false;
+        TaskTypes.Infer(ref task);
+        return true;
+    }
 
     /// <summary>Reads a document that is one task. Returns the error, or null.</summary>
     public static ApiError? Read(ReadOnlyMemory<byte> document, ref TaskDraft task)

@@ -45,19 +45,33 @@ internal static class TaskTypes
         return isLikeCron || format.ContainsAny(MostlyInSchedules) ? TaskType.Periodic : null;
     }
 
-    /// <summary>Gives a task without a type that of its format. Returns the error, or null.</summary>
-    public static ApiError? Infer(ref TaskDraft task)
+    /// <summary>
+    /// Decides the type of a task that was just read. Only <see cref="TaskJson"/> calls this, so that nobody else sees
+    /// a task before it has its type. The type does not count as given, so that a warning can tell who has chosen it.
+    /// </summary>
+    public static void Infer(ref TaskDraft task)
+    {
+        var format = task.Bytes(TaskFields.Format);
+
+        // A timestamp runs once even with type 1, because a widely used load test sends this.
+        if (OneShotTime.IsTimestamp(format))
+        {
+            task.Set(TaskFields.Type, (long)TaskType.OneShot);
+            if (OneShotTime.Rewritten(format) is { } rewritten)
+                task.Set(TaskFields.Format, rewritten);
+        }
+        else if (task.Type == TaskType.Unspecified && OfFormat(format) is { } type)
+        {
+            task.Set(TaskFields.Type, (long)type);
+        }
+    }
+
+    /// <summary>Refuses a task whose format is missing, or has given it no type. Returns the error, or null.</summary>
+    public static ApiError? Check(in TaskDraft task)
     {
         if (!task.Has(TaskFields.Format))
             return TaskFields.Format.Missing();
-        if (task.Has(TaskFields.Type))
-            return null;
-        if (OfFormat(task.Bytes(TaskFields.Format)) is not { } type)
-            return RefuseNeither(task.Text(TaskFields.Format));
-
-        // The type does not count as given, so that a warning can tell who has chosen it.
-        task.Set(TaskFields.Type, (long)type);
-        return null;
+        return task.Type == TaskType.Unspecified ? RefuseNeither(task.Text(TaskFields.Format)) : null;
     }
 
     /// <summary>Whether a create has no type and a format such as "24h", which looks like an interval.</summary>

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
@@ -24,16 +23,15 @@ internal static class TaskItem
     /// <summary>Reads the item as a task of the set. Returns its errors.</summary>
     public static List<ApiError> Read(ReadOnlyMemory<byte> item, byte[] set, ref TaskDraft task)
     {
+        // Only periodic tasks can be meant here. So a format such as "30m" is a faulty schedule, and not one time.
+        task.Set(TaskFields.Type, (long)TaskType.Periodic);
+
         // Some errors belong to no single field, such as a name that is given twice.
         if (TaskJson.Read(item, ref task) is { } ofWhole)
             return [.. ErrorsOfFields(item, parent: null).DefaultIfEmpty(ofWhole).Distinct().Take(MaxErrors)];
 
         // A file stays valid after the end of one of its tasks.
         task.MayHaveEnded = true;
-        if (!task.Has(TaskFields.Type))
-            task.Set(TaskFields.Type, (long)TaskType.Periodic);
-        task.MarkGiven(TaskFields.Type);
-        TaskValidator.CompleteType(ref task);
         List<ApiError> errors = task.IsOneShot ? [NotPeriodic] : [];
         if (task.IsSet(TaskFields.DryRun))
             errors.Add(TaskJson.DryRunOfItem);

@@ -100,9 +100,6 @@ internal static class LineDefinition
         if (SetExactTexts(line, ref fields) is { } conflict)
             return LineContent.Of(conflict);
 
-        if (TaskTypes.Infer(ref fields) is { } untyped)
-            return LineContent.Of(untyped);
-
         var nowMs = context.NowMs;
         if (record.CreateTimeMs == 0)
             record.CreateTimeMs = nowMs;

@@ -125,7 +125,6 @@ internal sealed class TaskReplacement(
     {
         var task = new TaskDraft();
         TaskJson.Read(json, ref task);
-        TaskValidator.CompleteType(ref task);
         name = task.Text(TaskFields.Name);
         var nowMs = state.NowMs;
         var defaults = TakenDefaults.Of(in task);

@@ -193,7 +193,6 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     /// </summary>
     private static ApiError? Merge(ref TaskDraft task, in TaskDraft before)
     {
-        TaskValidator.CompleteType(ref task);
         if (task.Type != before.Type)
         {
             return ApiError.BadRequest(TaskRefusals.OtherType((int)task.Type, (int)before.Type));

@@ -1,6 +1,5 @@
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Warnings;
 
@@ -12,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Warnings;
 internal readonly record struct TakenDefaults(bool DayOff, bool Timezone)
 {
     /// <summary>For a request that has the whole task.</summary>
-    public static TakenDefaults Of(in TaskDraft task) => RunsOnce(in task) ? default : new(
+    public static TakenDefaults Of(in TaskDraft task) => task.IsOneShot ? default : new(
         DayOff: task.IsSet(TaskFields.Calendar) && !task.Has(TaskFields.DayOff),
         Timezone: !task.Has(TaskFields.Timezone) && !ScheduleParser.NamesTimezone(task.Text(TaskFields.Format)));
 
@@ -25,8 +24,4 @@ internal readonly record struct TakenDefaults(bool DayOff, bool Timezone)
             || task.IsReset(TaskFields.DayOff) || task.IsReset(TaskFields.WorkingDays);
         return new(DayOff: changesDays && !task.Has(TaskFields.DayOff), Timezone: false);
     }
-
-    /// <summary>A request without a type has not been given one yet.</summary>
-    private static bool RunsOnce(in TaskDraft task) => task.IsOneShot
-        || (!task.Has(TaskFields.Type) && TaskTypes.OfFormat(task.Bytes(TaskFields.Format)) == TaskType.OneShot);
 }

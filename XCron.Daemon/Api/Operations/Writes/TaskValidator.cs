@@ -15,8 +15,8 @@ namespace XCron.Daemon.Api.Operations.Writes;
 
 /// <summary>
 /// Checks the fields of a task before it is proposed, for every call that creates, changes or imports tasks. To
-/// complete a task means to check it and to compute what its command needs: the type, the time zone and the first due
-/// time. The methods return the first error, or null. For a time in milliseconds, 0 means none.
+/// complete a task means to check it and to compute what its command needs: the time zone and the first due time.
+/// The methods return the first error, or null. For a time in milliseconds, 0 means none.
 /// </summary>
 /// <param name="calendars">
 /// The calendars that will exist when the task is stored. Null for the calendars of the state.
@@ -85,25 +85,11 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>Completes the fields of a task that may have existed before. Returns the error, or null.</summary>
     /// <param name="nowMs">Times before this have passed.</param>
     /// <param name="delaysFromMs">From when a delay in start_at or end_at counts, if not from now.</param>
-    public ApiError? Complete(ref TaskDraft task, long nowMs, long? delaysFromMs = null)
-    {
-        if (TaskTypes.Infer(ref task) is { } error)
-            return error;
-        CompleteType(ref task);
-        return CompleteTimes(ref task, delaysFromMs ?? nowMs) ?? CompleteSchedule(ref task, nowMs)
-            ?? CompleteRest(ref task);
-    }
-
-    /// <summary>A timestamp with type 1 is a one-time task, because a widely used load test sends this.</summary>
-    public static void CompleteType(ref TaskDraft task)
-    {
-        var format = task.Bytes(TaskFields.Format);
-        if (!OneShotTime.IsTimestamp(format))
-            return;
-        task.Set(TaskFields.Type, (long)TaskType.OneShot);
-        if (OneShotTime.Rewritten(format) is { } rewritten)
-            task.Set(TaskFields.Format, rewritten);
-    }
+    public ApiError? Complete(ref TaskDraft task, long nowMs, long? delaysFromMs = null) =>
+        TaskTypes.Check(in task)
+        ?? CompleteTimes(ref task, delaysFromMs ?? nowMs)
+        ?? CompleteSchedule(ref task, nowMs)
+        ?? CompleteRest(ref task);
 
     /// <summary>Reads the times that the request has. They are local times of the zone that the task names.</summary>
     public static ApiError? CompleteTimes(ref TaskDraft task, long nowMs)
