@@ -100,6 +100,16 @@ internal sealed class ReplaceWithoutTypeTests(string call)
         Assert.That((await _world.GetAsync("queryTask?name=job")).ToString(), Does.Not.Contain("\"set\""));
     }
 
+    [Test]
+    public async Task A_bare_delay_warns_that_it_runs_once()
+    {
+        await _world.CreateAsync("job", "@every 24h");
+
+        var replaced = await ReplaceAsync("24h");
+
+        Assert.That(replaced.ToString(), Does.Contain("only once").And.Contain("@every 24h"));
+    }
+
     private static string? IdOf(JsonElement result) => result.GetProperty("task_id").GetString();
 
     private async Task<JsonElement> ReplaceAsync(string format, string options = "")

@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -23,8 +24,8 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     // By the index in the command. Only for periodic tasks.
     private Dictionary<int, TakenDefaults>? _defaults;
 
-    // The same for the tasks that have no type, and a format such as "24h".
-    private List<int>? _bareDelays;
+    // The tasks that have no type and a format such as "24h", with their index in the request.
+    private List<(int Index, string Format)>? _bareDelays;
 
     public int Count { get; private set; }
 
@@ -74,6 +75,12 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
             copy = null;
         }
 
+        if (TaskTypes.IsBareDelay(in task))
+        {
+            _bareDelays ??= [];
+            _bareDelays.Add((index, task.Text(TaskFields.Format)));
+        }
+
         if (error is not null)
         {
             _refused ??= [];
@@ -85,12 +92,6 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
         {
             _defaults ??= [];
             _defaults[index - Refused.Count] = TakenDefaults.Of(in task);
-        }
-
-        if (TaskTypes.IsBareDelay(in task))
-        {
-            _bareDelays ??= [];
-            _bareDelays.Add(index - Refused.Count);
         }
 
         if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
@@ -108,8 +109,21 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
 
     public TakenDefaults DefaultsOf(int indexInCommand) => _defaults?.GetValueOrDefault(indexInCommand) ?? default;
 
-    /// <inheritdoc cref="TaskTypes.IsBareDelay"/>
-    public bool IsBareDelay(int indexInCommand) => _bareDelays?.BinarySearch(indexInCommand) >= 0;
+    /// <summary>Warns of each accepted task that runs once, although its format looks like an interval.</summary>
+    /// <param name="outcomes">Those of all tasks, in the order of the request.</param>
+    public void WarnOfBareDelays(CreateOutcome[] outcomes)
+    {
+        if (_bareDelays is null)
+            return;
+        foreach (var (index, format) in _bareDelays)
+        {
+            var outcome = outcomes[index];
+            if (outcome.Error is not null)
+                continue;
+            var runsOnce = GuessRefusals.RunsOnlyOnce(format);
+            outcomes[index] = outcome with { Warnings = [.. outcome.Warnings ?? [], runsOnce] };
+        }
+    }
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>
     /// <param name="written">The outcomes of the tasks in the command.</param>

@@ -78,6 +78,7 @@ internal sealed class CreateFlow(
         var all = batch.Merge(written, refusedOutcomes);
         if (batch.Replacing.Count > 0)
             await _replacement.ReplaceAsync(batch.Replacing, all, audit);
+        batch.WarnOfBareDelays(all);
         return all;
     }
 

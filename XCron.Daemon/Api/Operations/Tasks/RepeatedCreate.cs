@@ -1,4 +1,3 @@
-using System.Text;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
@@ -8,7 +7,6 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
-using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -68,12 +66,6 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             {
                 var dropped = DroppedPeriods.Of(entry.Definition, entry.FirstDueMs, state.Tasks.Calendars, state.NowMs);
                 outcome = outcome with { Warnings = [.. warnings, .. dropped] };
-            }
-
-            if (outcome.Error is null && batch.IsBareDelay(index))
-            {
-                var runsOnce = GuessRefusals.RunsOnlyOnce(Encoding.UTF8.GetString(entry.Definition.Utf8Format));
-                outcome = outcome with { Warnings = [.. outcome.Warnings ?? [], runsOnce] };
             }
 
             outcomes[index] = outcome;
