@@ -59,6 +59,10 @@ internal static class TaskJson
         var task = TaskDraft.Decode(definition);
         while (FollowerOptions.FindIgnored(in task) is { } ignored)
             task.Reset(ignored);
+
+        // A replace of 0.10 could leave a one-time task in a set, which a create refuses too.
+        if (task.IsOneShot)
+            task.Reset(TaskFields.Set);
         FieldGroup.Write(json, TaskFields.Task.Fields, task, withBody ? TaskView.Export : TaskView.ExportWithoutBody);
     }
 }

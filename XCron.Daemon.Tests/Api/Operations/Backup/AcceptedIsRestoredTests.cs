@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
@@ -141,6 +142,28 @@ internal sealed class AcceptedIsRestoredTests
         Assert.That(restored.Journal.Bytes, Is.AtMost(old.Journal.Bytes));
         Assert.That(restored.Journal.MayLack("team1/", 0), Is.False);
         Assert.That(restored.Journal.MayLack("team2/", 0));
+    }
+
+    [TestCase("export", false)]
+    [TestCase("backup", false)]
+    [TestCase("backup", true)]
+    public async Task A_one_time_task_that_a_replace_of_0_10_has_left_in_a_set_is_restored(string call, bool isOf010)
+    {
+        var plain = new ApiHost();
+        await plain.PostAsync("/xcron/createTask", JobWorld.TaskOf("a", "+1h"));
+        var create = plain.LastCreated();
+        create.Definition = new TaskDefinition(plain.LastDefinition()) { Set = "pay" }.ToByteString();
+        var old = new SchedulerState();
+        new AppliedLog(old).Apply(new TaskCommand { Create = new() { Tasks = { create } } }.ToByteArray());
+        var file = await new ApiHost(state: old).SaveAsync(call);
+        if (isOf010)
+            file = file.Replace("\"task\":{", "\"task\":{\"set\":\"pay\",");
+        var restored = new SchedulerState();
+
+        var import = await new ApiHost(state: restored).PostAsync("/xcron/import", file);
+
+        Assert.That(import.Code, Is.Zero, import.Text);
+        Assert.That(restored.FindByName("a")?.NextDueMs, Is.EqualTo(create.FirstDueMs));
     }
 
     [TestCase("not Base64")]

@@ -100,6 +100,10 @@ internal static class LineDefinition
         if (SetExactTexts(line, ref fields) is { } conflict)
             return LineContent.Of(conflict);
 
+        // A backup of 0.10 can have a one-time task with a set, which has no effect and must not cost the task.
+        if (context.IsBackup && fields.IsOneShot)
+            fields.Reset(TaskFields.Set);
+
         var nowMs = context.NowMs;
         if (record.CreateTimeMs == 0)
             record.CreateTimeMs = nowMs;
