@@ -164,6 +164,7 @@ internal sealed class ApiHost
         context.Response.Body = new MemoryStream();
         if (body is null)
             return context;
+        body = WithAndWithoutTypeAttribute.Adapt(context.Request.Path, body);
         context.Request.Body = new MemoryStream(body);
         context.Request.ContentLength = body.Length;
         return context;
@@ -175,7 +176,7 @@ internal sealed class ApiHost
     {
         var context = Request("POST", target, (byte[]?)null);
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0, minimumSegmentSize: 16));
-        foreach (var piece in body.Chunk(pieceBytes))
+        foreach (var piece in WithAndWithoutTypeAttribute.Adapt(context.Request.Path, body).Chunk(pieceBytes))
         {
             piece.CopyTo(pipe.Writer.GetMemory(pieceBytes));
             pipe.Writer.Advance(piece.Length);

@@ -3,6 +3,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
 
+[WithAndWithoutType]
 internal sealed class CreateTaskEndpointTests
 {
     private const string Path = "/xcron/createTask";

@@ -4,6 +4,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;
 
+[WithAndWithoutType]
 internal sealed class CreateTasksEndpointTests
 {
     private const string Path = "/xcron/createTasks";

@@ -2,6 +2,7 @@
 namespace XCron.Daemon.Tests.Api;
 
 /// <summary>A create may be repeated under its name for as long as its task is there, its time past or not.</summary>
+[WithAndWithoutType]
 internal sealed class RepeatedCreateTests
 {
     private const string Path = "/xcron/createTask";

@@ -3,6 +3,7 @@ using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Api;
 
+[WithAndWithoutType]
 internal sealed class ReplaceTests
 {
     private const string Replace = "\"if_exists\": \"replace\"";

@@ -1,5 +1,6 @@
 namespace XCron.Daemon.Tests.Api;
 
+[WithAndWithoutType]
 internal sealed class TaskWarningsTests
 {
     private const string Ambiguous = "0 0 9 ? * 2-6";

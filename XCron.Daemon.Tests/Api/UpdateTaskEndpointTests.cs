@@ -10,6 +10,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Api;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[WithAndWithoutType]
 internal sealed class UpdateTaskEndpointTests
 {
     private const string Path = "/xcron/updateTask";
@@ -332,7 +333,8 @@ internal sealed class UpdateTaskEndpointTests
     [TestCase("""{"deadline":5}""", 1000, "task_id and name are both missing")]
     [TestCase("""{"task_id":"1001","type":2}""", 1000, "you cannot change the type")]
     [TestCase("""{"task_id":"1001","format":"1800009000"}""", 1000, "you cannot change the type")]
-    [TestCase("""{"task_id":"1002","format":"0 * * * *"}""", 1001, "10 digits")]
+    [TestCase("""{"task_id":"1002","format":"0 * * * *"}""", 1001, "10 digits",
+        Category = WithAndWithoutTypeAttribute.AboutType)]
     [TestCase("""{"task_id":"1002","format":"1700009000"}""", 1002, "in the past")]
     [TestCase("""{"task_id":"1002","overlap":"allow"}""", 1000, "overlap is given, but a one-time task runs only once")]
     [TestCase("""{"task_id":"1001","format":null}""", 1000, "format is null; must be")]

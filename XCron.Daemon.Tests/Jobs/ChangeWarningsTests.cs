@@ -1,12 +1,14 @@
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.State;
+using XCron.Daemon.Tests.Api;
 using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
 
 /// <summary>The world starts on Friday, 2027-01-15, at 08:00 UTC.</summary>
+[WithAndWithoutType]
 internal sealed class ChangeWarningsTests
 {
     private const string Watched = """ "done_within": 5, "timezone": "UTC" """;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Tests.Api;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -8,6 +9,7 @@ namespace XCron.Daemon.Tests.Jobs;
 /// <summary>Ordinary edits of a settlement. The world starts on 15 January 2027 at 08:00 UTC.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Parallelizable(ParallelScope.All)]
+[WithAndWithoutType]
 internal sealed class EditEffectTests : IDisposable
 {
     private const string InOrder = """ "timezone": "UTC", "done_within": "5h", "in_order": true """;

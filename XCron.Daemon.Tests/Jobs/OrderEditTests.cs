@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
+using XCron.Daemon.Tests.Api;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 using static XCron.Daemon.Tests.Jobs.JobWorld;
@@ -10,6 +11,7 @@ namespace XCron.Daemon.Tests.Jobs;
 
 /// <summary>Which edits in_order and needs refuse, and what the others say. JSON here has single quotes.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[WithAndWithoutType]
 internal sealed class OrderEditTests : IDisposable
 {
     private const string Watched = "'done_within': 5";

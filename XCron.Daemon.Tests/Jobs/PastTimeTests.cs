@@ -3,10 +3,12 @@ using System.Text.Json;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Jobs;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[WithAndWithoutType]
 internal sealed class PastTimeTests : IDisposable
 {
     private const int Hour = 3600;

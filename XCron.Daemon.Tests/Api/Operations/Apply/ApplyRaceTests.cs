@@ -6,6 +6,7 @@ using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 namespace XCron.Daemon.Tests.Api.Operations.Apply;
 
 /// <summary>Something happens between the plan of an apply and its entry in the log.</summary>
+[WithAndWithoutType]
 internal sealed class ApplyRaceTests
 {
     private const string EverySecond = "* * * * * *";

@@ -7,6 +7,7 @@ using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 
 namespace XCron.Daemon.Tests.Api.Operations.Apply;
 
+[WithAndWithoutType]
 internal sealed class ApplyTests
 {
     private const string Prune = "\"prune\": true";

@@ -5,6 +5,7 @@ using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 namespace XCron.Daemon.Tests.Api.Operations.Apply;
 
 /// <summary>A file stays valid after the end_at of one of its tasks.</summary>
+[WithAndWithoutType]
 internal sealed class EndedTaskTests
 {
     private const string Ended = """ "end_at": "2020-03-01 08:00", "timezone": "Asia/Shanghai" """;

@@ -8,6 +8,7 @@ using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 namespace XCron.Daemon.Tests.Api.Operations.Apply;
 
 /// <summary>Warnings about runs that nobody meant to lose or to send. It is Friday, 2027-01-15, 16:00.</summary>
+[WithAndWithoutType]
 internal sealed class UnmeantWorkTests
 {
     private const string Monthly = "0 9 25 * *";

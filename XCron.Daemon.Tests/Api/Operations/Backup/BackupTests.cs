@@ -14,6 +14,7 @@ namespace XCron.Daemon.Tests.Api.Operations.Backup;
 
 /// <summary>What happens to a backup on its way, and what an import says about it.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[WithAndWithoutType]
 internal sealed class BackupTests
 {
     private const string Import = "/xcron/import";

@@ -7,6 +7,7 @@ using XCron.Daemon.Tests.State;
 namespace XCron.Daemon.Tests.Api.Operations.Backup;
 
 /// <summary>Imports that write only a part of a chain, and the calls that complete it.</summary>
+[WithAndWithoutType]
 internal sealed class BrokenChainTests
 {
     private const string Import = "/xcron/import";

@@ -13,6 +13,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Api.Operations.Backup;
 
 /// <summary>What one cluster writes another takes over, and the same again changes nothing.</summary>
+[WithAndWithoutType]
 internal sealed class ExportImportTests
 {
     private static readonly string[] Creates =

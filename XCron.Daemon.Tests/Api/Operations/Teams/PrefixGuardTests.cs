@@ -13,6 +13,7 @@ using static XCron.Daemon.Tests.Api.Operations.Teams.TeamHost;
 namespace XCron.Daemon.Tests.Api.Operations.Teams;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[WithAndWithoutType]
 internal sealed class PrefixGuardTests
 {
     private const string Hex = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
