@@ -63,12 +63,12 @@ internal sealed class ClusterNodeTests
 
         public bool WasAskedWithoutNode { get; private set; }
 
-        public override ReadOnlyMemory<byte> AdmissionKey
+        public override bool IsEmpty
         {
             get
             {
                 WasAskedWithoutNode |= cluster.Node is null;
-                return default;
+                return false;
             }
         }
 

@@ -32,11 +32,28 @@ public sealed class PeerCallException : IOException
     /// <summary>Whether the peer rejected this node's secret. Then somebody must correct the configuration.</summary>
     internal bool Refused { get; }
 
+    /// <summary>Whether the peer has refused the call because of this node's address.</summary>
+    internal Distrust Distrust { get; init; }
+
     internal static PeerCallException OfStranger(string address, string stranger) =>
         new($"{address}: {stranger} answers there", refused: false) { Stranger = stranger };
 
-    internal static PeerCallException Of(string address, RpcException failure, string? why = null) => new(
-        $"{address}: {why ?? failure.Status.Detail}",
-        failure.StatusCode is StatusCode.PermissionDenied or StatusCode.Unauthenticated,
-        failure);
+    internal static PeerCallException Of(
+        string address, RpcException failure, string? why = null, Distrust distrust = Distrust.None)
+    {
+        var isSecretRefused = failure.StatusCode is StatusCode.PermissionDenied or StatusCode.Unauthenticated;
+        return new($"{address}: {why ?? failure.Status.Detail}", isSecretRefused, failure) { Distrust = distrust };
+    }
+}
+
+/// <summary>Who has refused a call because of the caller's address.</summary>
+internal enum Distrust
+{
+    None,
+
+    /// <summary>A node that has not said to which cluster it belongs.</summary>
+    ByAnyCluster,
+
+    /// <summary>A node of the cluster that the call has named.</summary>
+    ByOwnCluster,
 }

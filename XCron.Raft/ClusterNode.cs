@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Net;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -23,6 +24,7 @@ public sealed class ClusterNode : IAsyncDisposable
     private readonly ClusterTrace _trace;
     private readonly AddressBook _addresses = new();
     private readonly PeerChannels _channels;
+    private readonly KnownMachines _machines;
     private readonly GrpcRaftTransport _transport;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
@@ -54,7 +56,8 @@ public sealed class ClusterNode : IAsyncDisposable
         {
             Members = () => _station?.Identity.Raft?.Membership,
         };
-        _transport = new GrpcRaftTransport(transport, _logger);
+        _machines = new KnownMachines(KnownHosts, AskForMembersAsync, transport);
+        _transport = new GrpcRaftTransport(transport, _logger, _machines);
     }
 
     /// <summary>The id of this node. With AddRaft, it is none until the application has started.</summary>
@@ -67,7 +70,7 @@ public sealed class ClusterNode : IAsyncDisposable
     public string? WhyNotReady =>
         _stopping.IsCancellationRequested || Completion.IsCompleted || _node?.Completion.IsCompleted == true
             ? "the node has stopped"
-            : _station is { } station ? station.WhyNotReady(StatusAfterStart) : "starting";
+            : _station is { } station ? WithRefusal(station.WhyNotReady(StatusAfterStart)) : "starting";
 
     /// <summary>
     /// Not null while a node that first ran alone does not know whether it keeps its cluster. If you override <see
@@ -107,7 +110,10 @@ public sealed class ClusterNode : IAsyncDisposable
     internal VersionRules? Versions => _station?.Identity.Rules as VersionRules;
 
     internal ServerServiceDefinition[] Services =>
-        [_transport.Service, ClusterPeer.BindService(new MemberService(_options.Secrets, () => Answering))];
+    [
+        _transport.Service,
+        ClusterPeer.BindService(new MemberService(_options.Secrets, _transport.Gate, () => Answering)),
+    ];
 
     /// <summary>Null until the loops run too, because they check whether this node may take part.</summary>
     private RaftStatus? StatusAfterStart => _started.Task.IsCompleted ? _node?.Status : null;
@@ -132,7 +138,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// cref="WhyNotReady"/> says for what. Throws like <see cref="RaftNode.StartAsync"/>. Call it once.
     /// </summary>
     /// <param name="stateMachine">It must be empty, or an <see cref="IPersistentStateMachine"/>.</param>
-    /// <param name="rules">Null: every node that knows the secret may join and vote.</param>
+    /// <param name="rules">Null: every node that can call this one may join and vote.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <exception cref="FormationException">The options are wrong, or the directory is a copy.</exception>
     /// <exception cref="LogDamagedException">A file is damaged. Dispose this node, and use <see
@@ -160,8 +166,9 @@ public sealed class ClusterNode : IAsyncDisposable
         && await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
 
     /// <summary>
-    /// Adds the running node at this address. A new node asks by itself, so this is needed only for one that was
-    /// removed. Like the next two, it works on every node, and ends within the request timeout.
+    /// Adds the running node at this address. A node that has the secret asks by itself, and needs this only if it was
+    /// removed. Without a secret, this also lets in a new or moved node on another machine. Like the next two, it works
+    /// on every node, and ends within the request timeout.
     /// </summary>
     /// <param name="address">Its <see cref="ClusterOptions.Address"/>.</param>
     /// <param name="cancellationToken">Ends the wait, not the change.</param>
@@ -190,7 +197,8 @@ public sealed class ClusterNode : IAsyncDisposable
 
     /// <summary>
     /// Calls a gRPC service of your own that a member serves at its address. It uses this node's TLS options, finds a
-    /// member that has moved, and calls no other node at that address. Your service must check its callers.
+    /// member that has moved, and calls no other node at that address. Your service must check its callers: compare
+    /// the secret, and call <see cref="CheckCallerAsync"/>.
     /// </summary>
     /// <typeparam name="TReply">The reply.</typeparam>
     /// <param name="address">The member's address in the membership.</param>
@@ -201,6 +209,30 @@ public sealed class ClusterNode : IAsyncDisposable
         string address,
         Func<CallInvoker, CallOptions, AsyncUnaryCall<TReply>> call,
         CancellationToken cancellationToken = default) => _channels.CallAsync(address, call, cancellationToken);
+
+    /// <summary>
+    /// Whether an address is one of this machine, of a member, of <see cref="ClusterOptions.Peers"/> or <see
+    /// cref="ClusterOptions.Join"/>, or of a member that one of these nodes lists or is adding. Before it says no, it
+    /// looks up their names and asks them again. That happens at most once a second, and takes less than a second.
+    /// </summary>
+    /// <param name="address">The IP address of a caller.</param>
+    public ValueTask<bool> KnowsMachineAsync(IPAddress address)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        return _machines.IncludeAsync(address);
+    }
+
+    /// <summary>
+    /// For a gRPC service of your own: checks the caller's address as the node's services do. While the node has a
+    /// secret, it accepts all, and you must compare the secret.
+    /// </summary>
+    /// <param name="call">The call.</param>
+    /// <exception cref="RpcException">The caller is not trusted. Let this end the call.</exception>
+    public ValueTask CheckCallerAsync(ServerCallContext call)
+    {
+        ArgumentNullException.ThrowIfNull(call);
+        return _transport.Gate.CheckAsync(call);
+    }
 
     /// <summary>Stops the node like <see cref="RaftNode.DisposeAsync"/>, and releases the directory.</summary>
     public ValueTask DisposeAsync()
@@ -227,6 +259,15 @@ public sealed class ClusterNode : IAsyncDisposable
         IStateMachine stateMachine, IMemberDialer? dialer = null, IRaftTransport? transport = null) => Begin(
         new Start(stateMachine, new(), dialer ?? _channels, transport ?? _transport) { EnsuresEmptyState = true },
         CancellationToken.None);
+
+    private IEnumerable<string> KnownHosts() =>
+        [.. _station?.Identity.KnownHosts ?? [], .. _transport.PeerHosts, .. _options.Peers, .. _options.Join];
+
+    private Task<string[]?> AskForMembersAsync(string host) =>
+        _channels.AskForMembersAsync(host, _memberOptions, Time, _stopping.Token);
+
+    private string? WithRefusal(string? whyNotReady) =>
+        whyNotReady is not null && _channels.WhyUntrusted is { } refusal ? $"{refusal}; {whyNotReady}" : whyNotReady;
 
     private Task Begin(Start start, CancellationToken cancellationToken)
     {

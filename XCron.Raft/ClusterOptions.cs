@@ -105,7 +105,8 @@ public sealed record ClusterOptions
         Locate = locate,
         CalledByOther = call => station?.Invoke()?.CalledByOther(call),
         Claimed = (id, from) => station?.Invoke()?.Claimed(id, from),
-        IsLocked = () => station?.Invoke()?.Identity.Rules.IsLocked == true,
+        Rules = () => station?.Invoke()?.Identity.Rules,
+        Terms = Terms,
         TimeProvider = Raft.TimeProvider,
     };
 }

@@ -1,10 +1,11 @@
+using System.Net;
 using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Raft;
 
 /// <summary>
-/// Lets an application decide which nodes may join and vote. By default, all may. The members are called from several
-/// threads, and must not block or throw.
+/// Lets an application decide which nodes may join and vote. By default, all may that can call this node. The
+/// members are called from several threads, and must not block or throw.
 /// </summary>
 public class ClusterRules
 {
@@ -24,18 +25,26 @@ public class ClusterRules
     public virtual bool IsEmpty => false;
 
     /// <summary>
-    /// Protects a node that has neither a shared secret nor TLS. A locked leader accepts a new member or address only
-    /// for an <see cref="AdmissionReason"/> other than Unlocked. While a locked node is the only member, it takes no
-    /// Raft messages and no other changes of the members. With several members, only a secret or TLS keeps strangers
-    /// out. The default is false.
+    /// Protects a node without a shared secret or TLS from other programs on the machines that it trusts. A locked
+    /// leader accepts a new member or address only for an <see cref="AdmissionReason"/> other than Unlocked. While a
+    /// locked node is the only member, it takes no Raft messages and no other changes of the members. With several
+    /// members, only a secret or TLS keeps such programs out. The default is false.
     /// </summary>
     public virtual bool IsLocked => false;
 
     /// <summary>
-    /// A locked leader admits a node that has the same key. The key itself is never sent, and an empty one proves
-    /// nothing. It is read for each request, so it can change. It must be too long to guess.
+    /// Whether this address may call without a secret or a certificate, although it is not one of <see
+    /// cref="ClusterNode.KnowsMachineAsync">the cluster's</see>. The default is false.
     /// </summary>
-    public virtual ReadOnlyMemory<byte> AdmissionKey => default;
+    /// <param name="address">The caller.</param>
+    public virtual bool Trusts(IPAddress address) => false;
+
+    /// <summary>Called for each call without a secret or a certificate, after its address was checked.</summary>
+    /// <param name="address">The caller.</param>
+    /// <param name="isTrusted">False if the call is refused.</param>
+    public virtual void Judged(IPAddress address, bool isTrusted)
+    {
+    }
 
     /// <summary>Called on the leader before a new node gets any data. Return Done to admit it.</summary>
     /// <param name="node">What the node says about itself.</param>

@@ -17,6 +17,9 @@ public sealed class ClusterTerms
     /// <summary>The setting for <see cref="ClusterOptions.Join"/>.</summary>
     public string Join { get; init; } = nameof(ClusterOptions.Join);
 
+    /// <summary>The setting for <see cref="ClusterOptions.SharedSecret"/>.</summary>
+    public string SharedSecret { get; init; } = nameof(ClusterOptions.SharedSecret);
+
     /// <summary>The settings that turn TLS on.</summary>
     public string Tls { get; init; } = "PeerTls and Listen";
 
@@ -27,8 +30,7 @@ public sealed class ClusterTerms
     public string HowToAdd { get; init; } = "call ClusterNode.AddAsync";
 
     /// <summary>Sentences that say how to get a node into a locked cluster. No final stop.</summary>
-    public string HowToUnlock { get; init; } =
-        "Give it the same ClusterRules.AdmissionKey as the leader, or call ClusterNode.AddAsync with its address";
+    public string HowToUnlock { get; init; } = "Call ClusterNode.AddAsync with its address";
 
     /// <summary>A clause that says where to find which nodes cannot reach each other.</summary>
     public string HowToFindBrokenLinks { get; init; } = "the leader's log names the link";

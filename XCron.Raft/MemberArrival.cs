@@ -35,9 +35,6 @@ public enum AdmissionReason
     /// <summary>The application has named the address in <see cref="ClusterNode.AddAsync"/>.</summary>
     Invited = 1,
 
-    /// <summary>The node has proved that it has the leader's <see cref="ClusterRules.AdmissionKey"/>.</summary>
-    SameKey = 2,
-
     /// <summary>It answers at a member's address, or at one of <see cref="ClusterOptions.Peers"/>.</summary>
     KnownAddress = 3,
 

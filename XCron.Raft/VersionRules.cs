@@ -1,3 +1,4 @@
+using System.Net;
 using XCron.Raft.Cluster;
 
 namespace XCron.Raft;
@@ -32,7 +33,9 @@ internal sealed class VersionRules(
 
     public override bool IsLocked => application.IsLocked;
 
-    public override ReadOnlyMemory<byte> AdmissionKey => application.AdmissionKey;
+    public override bool Trusts(IPAddress address) => application.Trusts(address);
+
+    public override void Judged(IPAddress address, bool isTrusted) => application.Judged(address, isTrusted);
 
     public override bool MayVote(NodeId learner) => application.MayVote(learner);
 

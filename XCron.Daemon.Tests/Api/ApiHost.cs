@@ -2,12 +2,14 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
@@ -85,6 +87,7 @@ internal sealed class ApiHost
             },
             Rates = () => Rates,
             Keys = keys ?? ApiKeys.Off,
+            Keyless = new KeylessAccess(new AddressTrust([], Time), Time, NullLogger.Instance),
             TimeSettled = Task.CompletedTask,
             RefuseAll = static () => null,
             Observers = new ApiObservers

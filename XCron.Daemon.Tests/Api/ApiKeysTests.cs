@@ -21,28 +21,6 @@ internal sealed class ApiKeysTests
     public void SetUp() => _host = new ApiHost(keys: new ApiKeys(
         [Hash("read", ReadKey), Hash("write", WriteKey), Hash("admin", AdminKey)]));
 
-    [TestCase("127.0.0.1", 0)]
-    [TestCase("::1", 0)]
-    [TestCase("::ffff:192.168.1.9", 0)]
-    [TestCase("10.1.2.3", 0)]
-    [TestCase("172.31.0.1", 0)]
-    [TestCase("fd00::1", 0)]
-    [TestCase("172.32.0.1", 1061)]
-    [TestCase("203.0.113.7", 1061)]
-    [TestCase("::ffff:203.0.113.7", 1061)]
-    [TestCase("2001:db8::1", 1061)]
-    public async Task Without_keys_only_private_networks_are_answered(string address, int code)
-    {
-        var closed = new ApiHost(keys: new ApiKeys([]));
-        var open = new ApiHost(keys: new ApiKeys([], isOpenToAll: true));
-
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That((await closed.SendAsync(From(address))).Code, Is.EqualTo(code));
-            Assert.That((await open.SendAsync(From(address))).Code, Is.Zero);
-        }
-    }
-
     [TestCase(null, null, 1060)]
     [TestCase("Authorization", "Bearer " + ReadKey, 0)]
     [TestCase("Authorization", "bearer  " + ReadKey + " ", 0)]
@@ -237,13 +215,6 @@ internal sealed class ApiKeysTests
             Assert.That(ApiKeyHash.TryParse(other, out var hash), Is.True);
             Assert.That(new ApiKeys([hash!]).Find(request), Is.Null, other);
         }
-    }
-
-    private static DefaultHttpContext From(string address)
-    {
-        var context = ApiHost.Request("GET", "/xcron/stats");
-        context.Connection.RemoteIpAddress = IPAddress.Parse(address);
-        return context;
     }
 
     private static ApiKeyHash Hash(string role, string key) =>

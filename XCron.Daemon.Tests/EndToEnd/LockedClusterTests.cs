@@ -11,11 +11,11 @@ internal sealed class LockedClusterTests : KeyedDaemons
 {
     [Test]
     [Category("Smoke")]
-    public async Task A_single_node_refuses_a_node_with_another_key_and_admits_one_with_the_same()
+    public async Task A_single_node_refuses_a_node_on_its_own_machine_until_an_admin_names_it()
     {
         var first = await StartAsync(WithKey(Daemons.Add("--log.audit", "true")));
         var id = await first.CreateOneShotAsync(InAnHour, Receiver.Url);
-        var stranger = WithKey(Daemons.Add("--peer.join", first.Address), OtherKey);
+        var stranger = WithKey(Daemons.Add("--peer.join", first.Address));
 
         stranger.Start();
         await UntilRefusedAsync(stranger);
@@ -25,13 +25,10 @@ internal sealed class LockedClusterTests : KeyedDaemons
         Assert.That(await ListAsync(first, "status", "problems"), Is.Empty);
         Assert.That(first.Output, Does.Contain($"{stranger.Address} {NotProved}"));
 
-        await stranger.KillAsync();
-        await first.CreateOneShotAsync(InAnHour, Receiver.Url);
-        var second = await StartAsync(WithKey(Daemons.Add("--peer.join", first.Address)));
+        await ChangeAsync(first, "addPeer", stranger);
 
-        await second.AssertHasTasksAsync([id]);
-        await UntilJournalSaysAsync(second, second, "joined; it has the same api_keys");
-        Assert.That(first.Output, Does.Contain($"is a member at {second.Address}: joined"));
+        await UntilVotersAsync(first, first, stranger);
+        await stranger.AssertHasTasksAsync([id]);
     }
 
     [Test]
@@ -87,25 +84,6 @@ internal sealed class LockedClusterTests : KeyedDaemons
 
     [Test]
     [Category("Release")]
-    public async Task A_refused_node_joins_when_the_rotation_has_reached_the_leader()
-    {
-        var file = Path.Combine(Daemons.Add().Directory, "keys.toml");
-        await File.WriteAllTextAsync(file, $"auth.api_keys = ['{EntryOf(AdminKey)}']");
-        var first = await StartAsync(Daemons.Add("--conf", file));
-        var second = Daemons.Add(
-            "--peer.join", first.Address, "--auth.api_keys", $"{EntryOf(OtherKey)},{EntryOf(AdminKey)}");
-        second.Start();
-        await UntilRefusedAsync(second);
-
-        await File.WriteAllTextAsync(file, $"auth.api_keys = ['{EntryOf(AdminKey)}', '{EntryOf(OtherKey)}']");
-
-        await second.WaitUntilReadyAsync();
-        second.ApiKey = OtherKey;
-        await UntilVotersAsync(second, first, second);
-    }
-
-    [Test]
-    [Category("Release")]
     public async Task A_node_with_other_keys_takes_the_place_of_a_member_at_its_address()
     {
         await StartThreeAsync();
@@ -124,24 +102,18 @@ internal sealed class LockedClusterTests : KeyedDaemons
 
     [Test]
     [Category("Release")]
-    public async Task One_node_moves_with_the_same_keys_or_by_the_word_of_an_admin([Values] bool hasSameKeys)
+    public async Task One_node_moves_by_the_word_of_an_admin()
     {
         await StartThreeAsync();
-        var former = Daemons[2].Address;
         await Daemons[2].KillAsync();
-        var moved = WithKey(Daemons.AddCopyOf(Daemons[2].Directory), hasSameKeys ? AdminKey : OtherKey);
+        var moved = WithKey(Daemons.AddCopyOf(Daemons[2].Directory));
 
         moved.Start();
-        if (!hasSameKeys)
-        {
-            await UntilRefusedAsync(moved);
-            await ChangeAsync(Daemons[0], "addPeer", moved);
-        }
+        await UntilRefusedAsync(moved);
+        await ChangeAsync(Daemons[0], "addPeer", moved);
 
         await moved.WaitUntilReadyAsync();
         await UntilVotersAsync(Daemons[0], Daemons[0], Daemons[1], moved);
-        if (hasSameKeys)
-            await UntilJournalSaysAsync(Daemons[0], moved, $"moved from {former}; it has the same api_keys");
     }
 
     [Test]
@@ -177,7 +149,9 @@ internal sealed class LockedClusterTests : KeyedDaemons
     public async Task A_leader_removes_itself_and_leaves_a_single_node_that_works_and_moves()
     {
         var first = await StartAsync(WithKey(Daemons.Add()));
-        var second = await StartAsync(WithKey(Daemons.Add("--peer.join", first.Address)));
+        var second = WithKey(Daemons.Add("--peer.join", first.Address));
+        second.Start();
+        await ChangeAsync(first, "addPeer", second);
         await UntilVotersAsync(first, first, second);
 
         await ChangeAsync(first, "removePeer", first);
@@ -198,20 +172,13 @@ internal sealed class LockedClusterTests : KeyedDaemons
     [Category("Release")]
     public async Task A_cluster_of_0_9_is_upgraded_node_by_node_and_grows_meanwhile()
     {
-        if (Environment.GetEnvironmentVariable("XCRON_TEST_SERVER_09") is not [_, ..] server)
-        {
-            Assert.Ignore("needs a server of xcron 0.9 in XCRON_TEST_SERVER_09; .ci/released-server builds one");
-            return;
-        }
-
-        var old = (await Release.OfServerAsync(server)).Program;
+        var old = (await Release.NamedAsync("0.9")).Program;
         await Daemons.StartThreeAsync(prepare: (daemon, _) => WithKey(daemon).Program = old);
         var id = await Daemons[0].CreateOneShotAsync(InAnHour, Receiver.Url);
         await UpgradeAsync(Daemons[0]);
         await ChangeAsync(Daemons[0], "transferLeader", Daemons[0]);
 
-        // A new node proves its keys also through an old member. An old node needs an admin, who can ask an old member.
-        await StartAsync(WithKey(Daemons.Add("--peer.join", Daemons[1].Address)));
+        // The admin can ask an old member.
         var oldNewcomer = WithKey(Daemons.Add("--peer.join", Daemons[1].Address));
         oldNewcomer.Program = old;
         oldNewcomer.Start();

@@ -41,7 +41,6 @@ internal sealed class TlsTests : DaemonFixture
         var id = await CreateByHttpsAsync(Daemons[0].Ports.Http);
         var found = await Daemons[2].GetAsync($"/xcron/queryTask?task_id={id}");
         Assert.That(found.GetProperty("code").GetInt32(), Is.Zero, found.ToString());
-        Assert.That(Daemons[0].Output, Does.Not.Contain("can act as a node"), "the door is guarded");
 
         var join = Daemons[0].Address;
         Daemons.Add(["--peer.join", join, .. Certificates(foreign, "stranger")]).Start();
@@ -49,7 +48,6 @@ internal sealed class TlsTests : DaemonFixture
         await UntilSaidAsync(Daemons[0], "CN=foreign is neither a root of [tls] peer_ca");
         await UntilSaidAsync(Daemons[0], "it does not use TLS");
         await UntilSaidAsync(Daemons[3], "Closed a connection to another node. Its certificate (CN=node0");
-        await UntilSaidAsync(Daemons[4], "can act as a node of the cluster");
         await UntilSaidAsync(Daemons[4], $"{join}: it uses TLS, and this node does not");
         var added = await Daemons[1].PostAsync("/xcron/addPeer", $$"""{"host":"{{Daemons[4].Address}}"}""");
         Assert.That(added.ToString(), Does.Contain("it does not use TLS, and this node does"));

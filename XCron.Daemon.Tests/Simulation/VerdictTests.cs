@@ -100,16 +100,19 @@ internal sealed class VerdictTests
         cluster.GoOn(25_000);
         foreach (var machine in cluster.World.Machines)
             Assert.That(ProblemsOf(machine), Is.EqualTo([$"keys_missing {keyless.Address}"]));
-        cluster.GoOn(270_000);
+        cluster.GoOn(260_000);
+        Assert.That(keyless.Process!.Scheduler.ApiParts.Keyless.IsShut, Is.False);
+        cluster.GoOn(10_000);
         Assert.That(cluster.Leader.Process.State.Alerts.News, Is.Zero);
 
         cluster.GoOn(40_000);
+        Assert.That(keyless.Process.Scheduler.ApiParts.Keyless.IsShut);
         Assert.That(VerdictOf(cluster.Leader).Problems, Is.EqualTo(1));
         Assert.That(
             AlertMessage.Compose(cluster.Leader.Process.State.Alerts, 0, new())!.Lines.Single().Text,
-            Does.StartWith("Every client that may call it is an admin"));
+            Does.StartWith("It serves only its loopback"));
 
-        keyless.Process!.Scheduler.Reload(keyed);
+        keyless.Process.Scheduler.Reload(keyed);
         cluster.GoOn(40_000);
         Assert.That(ProblemsOf(cluster.Leader), Is.Empty);
     }
@@ -129,21 +132,24 @@ internal sealed class VerdictTests
         Assert.That(ProblemsOf(cluster.Leader), Is.Empty);
     }
 
-    [TestCase(3, true, "0.0.0.0", "", ExpectedResult = 1)]
-    [TestCase(3, true, "127.0.0.1", "", ExpectedResult = 0)]
-    [TestCase(3, true, "0.0.0.0", "a secret", ExpectedResult = 0)]
-    [TestCase(3, false, "0.0.0.0", "", ExpectedResult = 0)]
-    [TestCase(1, true, "0.0.0.0", "", ExpectedResult = 0)]
-    public int Several_members_with_keys_and_no_secret_get_one_notice(
-        int nodes, bool hasKeys, string bind, string secret)
+    [TestCase(3, true, true, "", ExpectedResult = 1)]
+    [TestCase(3, true, false, "", ExpectedResult = 0)]
+    [TestCase(3, true, true, "a secret", ExpectedResult = 0)]
+    [TestCase(3, false, true, "", ExpectedResult = 0)]
+    [TestCase(1, true, true, "", ExpectedResult = 0)]
+    public int Several_members_with_keys_and_trusted_networks_but_no_secret_get_one_notice(
+        int nodes, bool hasKeys, bool trustsNetwork, string secret)
     {
         var cluster = SimulatedCluster.Form(seed: 3, nodes, stretch: 10);
         Assert.That(ApiKeyHash.TryParse($"admin:sha256:{new string('0', 64)}", out var key));
-        var values = new ConfigurationValues()
-            .With(Settings.ApiKeys, hasKeys ? [key!] : []).With(Settings.Bind, IPAddress.Parse(bind));
+        var options = new XCronOptions(new ConfigurationValues().With(Settings.ApiKeys, hasKeys ? [key!] : []))
+        {
+            SharedSecrets = secret == "" ? [] : [secret],
+            TrustedNetworks = trustsNetwork ? [IPNetwork.Parse("10.0.0.0/8")] : [],
+        };
 
         foreach (var machine in cluster.World.Machines)
-            machine.Process!.Scheduler.Reload(new(values) { SharedSecrets = secret == "" ? [] : [secret] });
+            machine.Process!.Scheduler.Reload(options);
         cluster.GoOn(25_000);
 
         return ClusterFindings.OfOpenPeerPorts(cluster.Leader.Process!.Scheduler.ApiParts.Cluster.Read()).Count();

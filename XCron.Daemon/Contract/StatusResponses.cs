@@ -266,6 +266,9 @@ internal static class FindingKinds
     /// <summary>A notice. It has a name if it is about only one node.</summary>
     public const string PeerPortOpen = "peer_port_open";
 
+    /// <summary>A notice with the name of a member, and the IP addresses as detail.</summary>
+    public const string AddressesRefused = "addresses_refused";
+
     /// <summary>With name, and what to do as detail.</summary>
     public const string SecondCluster = "second_cluster";
 

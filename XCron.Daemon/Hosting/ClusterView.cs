@@ -53,6 +53,8 @@ internal sealed class ClusterView(
 
     public required FiringPipeline Firing { get; init; }
 
+    public required AddressTrust Trust { get; init; }
+
     public bool IsAlone => raft.IsAlone;
 
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
@@ -200,7 +202,8 @@ internal sealed class ClusterView(
             SecondCluster = raft.WhySecondCluster ?? "",
             NamesNoPeers = !_options.IsMeantForMany,
             KeysEmptiedBy = _options.KeysEmptiedBy,
-            IsPeerPortOpen = _options is { IsPeerPortLocked: true, ListensOnLoopback: false } && !raft.IsAlone,
+            IsPeerPortOpen = _options is { IsPeerPortLocked: true, TrustedNetworks.Count: > 0 } && !raft.IsAlone,
+            RefusedAddresses = { Trust.Refused.Select(static address => $"{address}").Order(StringComparer.Ordinal) },
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
@@ -330,6 +333,7 @@ internal sealed class ClusterView(
             KeysEmptiedBy = ResponseValue.OrNull(LatestOf(member.Id, answers)?.Reply.Condition?.KeysEmptiedBy ?? ""),
             IsApiGuarded = LatestOf(member.Id, answers)?.IsApiGuarded,
             IsPeerPortOpen = condition is { IsPeerPortOpen: true },
+            RefusedAddresses = condition?.RefusedAddresses ?? [],
             OddSettings = condition?.OddSettings ?? [],
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,

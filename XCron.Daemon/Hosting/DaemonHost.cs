@@ -113,6 +113,7 @@ internal static class DaemonHost
             options.Get(Settings.PathPrefix),
             path => api.Serves(path) || console.Serves(path) || path == SignInEndpoint.Path).Map(app);
         api.Map(app);
+        api.MapGuard(app);
         signIn.Map(app);
         console.Map(app);
         api.MapRest(app);

@@ -1,4 +1,3 @@
-using System.Text;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
@@ -26,10 +25,10 @@ internal static class PartOptions
         Join = "[peer] join",
         Tls = "[tls] peer_cert, peer_key and peer_ca",
         HowToRejoin = "run xcron_server recover --rejoin",
-        HowToAdd = "call addPeer",
-        HowToUnlock = "A node with xcron 0.10 or later needs the same [auth] api_keys as the leader. For any other "
-            + "node, or if the cluster has only a sign-in, an admin runs \"xcron node add ADDRESS\" (addPeer). You can "
-            + "also name the node in the peer_hosts of all members, or give all nodes a [peer] shared_secret",
+        SharedSecret = "[peer] shared_secret",
+        HowToAdd = "run \"xcron node add HOST:PORT\" (addPeer)",
+        HowToUnlock = "An admin must run \"xcron node add HOST:PORT\" (addPeer). You can also name the node in the "
+            + "peer_hosts of all members, or give all nodes a [peer] shared_secret",
         HowToFindBrokenLinks = "xcron status names the link",
         HowToMerge = "On each other node, save GET /xcron/backup to a file, stop the node, run \"xcron_server recover "
             + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import",
@@ -55,16 +54,6 @@ internal static class PartOptions
     public static Protection ProtectionOf(XCronOptions options) =>
         (options.IsApiGuarded ? Protection.ApiKeys : default)
         | (options.Get(Settings.SigningSecrets).Count > 0 ? Protection.SigningSecrets : default);
-
-    /// <summary>For <see cref="PeerPortLock"/>: all api_keys, in an order that does not depend on the file.</summary>
-    public static byte[]? AdmissionKeyOf(XCronOptions options)
-    {
-        if (!options.IsPeerPortLocked)
-            return null;
-
-        var keys = options.Get(Settings.ApiKeys).Select(static key => key.ToString());
-        return Encoding.UTF8.GetBytes(string.Join('\n', keys.Distinct().Order(StringComparer.Ordinal)));
-    }
 
     public static ClusterOptions Node(XCronOptions options, NodeTls tls, SharedSecrets secrets) => new()
     {
@@ -147,7 +136,7 @@ internal static class PartOptions
             .. peers.Select(static peer => new HostPattern(HostPort.TryParse(peer, out var at) ? at.Host : "")),
             new(Uri.TryCreate(options.Alerts.ConsoleUrl, UriKind.Absolute, out var console) ? console.IdnHost : ""),
         ];
-        return new ApiKeys(HashesOf(options, local), options.Get(Settings.Open), signIn)
+        return new ApiKeys(HashesOf(options, local), signIn)
         {
             IsOwnName = host => ownNames.Any(name => name.Matches(host)),
             Refusals = refusals,

@@ -31,6 +31,18 @@ internal sealed class PeerPoll(
     public bool LacksKeys => !settings.Current.IsApiGuarded
         && Array.Exists(_peers, static peer => peer.Last is { IsApiGuarded: true });
 
+    /// <summary>Whether no member has answered yet, and it is too early to take all of them for down.</summary>
+    public bool AwaitsFirstAnswer => Array.TrueForAll(_peers, static peer => peer.Last is null)
+        && Array.Exists(_peers, static peer => peer.Failures < MaxFailures);
+
+    /// <summary>For a node without keys. A member whose keys differ has some, even if it has not said so.</summary>
+    public MemberKeys[] KeysOfOthers => Array.ConvertAll(_peers, static peer => peer.Last switch
+    {
+        null => MemberKeys.Unknown,
+        { IsApiGuarded: false } => MemberKeys.None,
+        _ => peer.Failures < MaxFailures ? MemberKeys.Live : MemberKeys.Down,
+    });
+
     /// <summary>The last answer of a member, unless the link to it is broken. One lost call hides nothing.</summary>
     public PeerAnswer? RecentAnswerOf(NodeId id) =>
         Array.Find(_peers, peer => peer.Id == id && peer.Failures < MaxFailures)?.Last;

@@ -9,10 +9,10 @@ namespace XCron.Daemon.Hosting;
 /// <summary>Passes each request of another node to the part of this node that answers it.</summary>
 /// <param name="history">Null if this node has no history.</param>
 internal sealed class PeerRequests(
-    ILocalNode raft, PeerPortLock portLock, ClusterView cluster, Probes probes, TestCalls tests, NodeHistory? history)
+    ILocalNode raft, AddressTrust trust, ClusterView cluster, Probes probes, TestCalls tests, NodeHistory? history)
     : IPeerRequests
 {
-    public bool IsPortClosed => portLock.IsClosed(raft.Status);
+    public bool IsPortClosed => trust.IsPeerPortClosed(raft.Status);
 
     public StatusReply ReadStatus(StatusRequest request) => cluster.ReadOwnStatus(request);
 

@@ -45,7 +45,8 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly VersionRaiser _version;
     private readonly WriteWatch _writes;
     private readonly VersionGuard _replica;
-    private readonly PeerPortLock _portLock = new();
+    private readonly AddressTrust _trust;
+    private readonly MissingKeys _missingKeys;
     private readonly ArrivalJournal _arrivals;
     private readonly MemberRules _rules;
     private readonly Lease _lease;
@@ -83,9 +84,10 @@ internal sealed class Scheduler : IAsyncDisposable
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _writes = new WriteWatch(_raft, _raft, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
         _replica = new VersionGuard(_writes, _state, _version.RaiseAsync);
-        _portLock.Replace(PartOptions.AdmissionKeyOf(options));
+        _trust = new AddressTrust(options.TrustedNetworks, _time) { IsPeerPortLocked = options.IsPeerPortLocked };
+        _missingKeys = new MissingKeys(_time);
         _arrivals = new ArrivalJournal(_raft, _state, _time, AuditLogger);
-        _rules = new MemberRules(_raft, _state, around.Dialer, _portLock, _arrivals)
+        _rules = new MemberRules(_raft, _state, around.Dialer, _trust, _arrivals)
         {
             Protection = PartOptions.ProtectionOf(options),
         };
@@ -150,6 +152,7 @@ internal sealed class Scheduler : IAsyncDisposable
             History = _history,
             Backups = _backups,
             Firing = _firing,
+            Trust = _trust,
         };
         _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
         {
@@ -162,8 +165,8 @@ internal sealed class Scheduler : IAsyncDisposable
         };
         _alerts = new AlertLoop(_state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
-        PeerRequests = new PeerRequests(_raft, _portLock, _clusterView, _probes, _tests, _history);
-        Cluster = new ClusterPeerService(around.Peer, PeerRequests);
+        PeerRequests = new PeerRequests(_raft, _trust, _clusterView, _probes, _tests, _history);
+        Cluster = new ClusterPeerService(around.Peer, around.CheckPeer, PeerRequests);
         _runs = new RecentRuns(_state)
         {
             MaxCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
@@ -242,7 +245,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _around.Peer.Secrets.Replace(options.SharedSecrets);
         ApiParts.Keys.Replace(PartOptions.HashesOf(options, _around.LocalKey), _signIn.Of(options));
         _rules.Protection = PartOptions.ProtectionOf(options);
-        _portLock.Replace(PartOptions.AdmissionKeyOf(options));
+        _trust.IsPeerPortLocked = options.IsPeerPortLocked;
     }
 
     /// <summary>
@@ -255,6 +258,10 @@ internal sealed class Scheduler : IAsyncDisposable
         var lost = new LostSenders(_raft, _state, _liveness, _around.Dialer, _around.Peer, _time);
         _firing.Claims.MayStillCall = lost.MayStillCall;
         _firing.StartLoops();
+
+        // A single node need not let its clients wait for the first poll.
+        if (_raft.IsAlone)
+            ApiParts.Keyless.Compared(_missingKeys.MustShut([]));
         var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
         var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.PollInterval, _time);
         var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
@@ -271,7 +278,7 @@ internal sealed class Scheduler : IAsyncDisposable
             _memory.RunAsync(sweep, OtherMemoryLimits, _around.PollInterval, stopping),
             _alerts.RunAsync(_around.PollInterval, stopping),
             new TurnGuard("Asking the other nodes", _time, _logger)
-                .RepeatAsync(() => _poll.TurnAsync(stopping), _around.PollInterval, stopping),
+                .RepeatAsync(() => PollAsync(stopping), _around.PollInterval, stopping),
             Api.Reports.RunAsync(stopping),
             new TurnGuard("Watching the writes", _time, _logger)
                 .RepeatAsync(_writes.TurnAsync, _around.PollInterval, stopping),
@@ -366,6 +373,13 @@ internal sealed class Scheduler : IAsyncDisposable
         _liveness.TimeSettled += _firing.Resume;
     }
 
+    private async Task PollAsync(CancellationToken stopping)
+    {
+        await _poll.TurnAsync(stopping);
+        if (!_poll.AwaitsFirstAnswer)
+            ApiParts.Keyless.Compared(ApiParts.Keys.AreOff && _missingKeys.MustShut(_poll.KeysOfOthers));
+    }
+
     /// <summary>Only the node that watches the cluster ends pauses.</summary>
     private bool MayEndPauses() => _state.Ownership.Of(Notifier.Shard) == Session && _lease.MaySend;
 
@@ -449,6 +463,13 @@ internal sealed class Scheduler : IAsyncDisposable
             Sender = _tests.ToSender(),
             Rates = _around.Rates,
             Keys = keys,
+            Keyless = new KeylessAccess(_trust, _time, _logger)
+            {
+                IsOpenToAll = options.Get(Settings.Open),
+                KnowsMachine = _around.KnowsMachine,
+                HasData = () => HasRaftStarted,
+                RequestTimeout = options.Get(Settings.RequestTimeout),
+            },
             TimeSettled = SettleAsync(),
             TimeDoubt = new TimeDoubt(_steadyTime, _time),
 

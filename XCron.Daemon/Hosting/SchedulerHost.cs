@@ -49,6 +49,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Raft = _raft,
             Dialer = _raft,
             Peer = peer,
+            KnowsMachine = Cluster.KnowsMachineAsync,
+            CheckPeer = Cluster.CheckCallerAsync,
             Clock = clock,
             Incarnation = RandomBits.Next() | 1, // never 0
             Random = new Random(Guid.NewGuid().GetHashCode()),
@@ -126,7 +128,6 @@ internal sealed class SchedulerHost : IAsyncDisposable
             new RecoveryNotes(_options.RaftDir).RecordAsync(access, _logger, _stopping.Token),
             Scheduler.Readiness.ReportAsync(_logger, _stopping.Token),
         ];
-        SettingWarnings.LogForMembers(_options, _raft.Membership.Members.Length, _logger);
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using System.Net;
+using Grpc.Core;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
@@ -19,6 +21,13 @@ internal sealed record Surroundings
     public required IPeerDialer Dialer { get; init; }
 
     public required PeerOptions Peer { get; init; }
+
+    /// <inheritdoc cref="XCron.Raft.ClusterNode.KnowsMachineAsync"/>
+    public Func<IPAddress, ValueTask<bool>> KnowsMachine { get; init; } = static _ => ValueTask.FromResult(false);
+
+    /// <inheritdoc cref="XCron.Raft.ClusterNode.CheckCallerAsync"/>
+    public Func<ServerCallContext, ValueTask> CheckPeer { get; init; } =
+        static _ => throw new RpcException(new Status(StatusCode.Unavailable, "this node has no network"));
 
     /// <summary>The machine's clock as it is, with all its jumps.</summary>
     public required TimeProvider Clock { get; init; }

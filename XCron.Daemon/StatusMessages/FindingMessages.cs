@@ -101,6 +101,8 @@ internal static class FindingMessages
             FindingKinds.KeysMissing => OfMissingKeys(name),
             FindingKinds.SettingsDiffer when found.Detail == Findings.NoKeys => OfMissingKeys(name),
             FindingKinds.PeerPortOpen => OfOpenPeerPort(name),
+
+            FindingKinds.AddressesRefused => OfRefusedAddresses(name, found.Detail),
             FindingKinds.SecondCluster => Say("There are two clusters", "存在两个集群").Advise(
                 NextActions.FixNode, $"Node {name} says: {found.Detail}.", $"节点 {name} 的说明：{found.Detail}。"),
             FindingKinds.JoinMissing =>
@@ -448,8 +450,8 @@ internal static class FindingMessages
     private static Message OfMissingKeys(string? name) => Say(
             $"Node {name} has no API keys, but other nodes do", $"节点 {name} 没有 API 密钥，而其他节点有",
             new(
-                "Every client that may call it is an admin, and can read the secrets in all tasks.",
-                "能调用它的客户端都是管理员，可以读取所有任务中的机密信息。"))
+                "It serves only its loopback, at the latest five minutes after the others got their keys.",
+                "最迟在其他节点启用密钥五分钟后，它只为回环地址提供服务。"))
         .Advise(
             NextActions.Configure,
             "Copy [auth] from the configuration of another node. If you are switching keys on, go on with this node.",
@@ -459,12 +461,22 @@ internal static class FindingMessages
             name is null ? "The peer ports have no secret" : $"The peer port of node {name} has no secret",
             name is null ? "节点间通信端口没有设置密钥" : $"节点 {name} 的节点间通信端口没有设置密钥",
             new(
-                "Whoever can reach peer_port can read and change all tasks without an API key.",
-                "能访问 peer_port 的人无需 API 密钥即可读取和修改所有任务。"))
+                "Machines in trusted_networks can read and change all tasks through peer_port, without an API key.",
+                "trusted_networks 中的机器无需 API 密钥即可通过 peer_port 读取和修改所有任务。"))
         .Advise(
             NextActions.Configure,
-            "Give all nodes the same [peer] shared_secret at the same time, or use TLS between them.",
-            "请同时为所有节点设置相同的 [peer] shared_secret，或在节点之间启用 TLS。");
+            "Remove [auth] trusted_networks, or give all nodes the same [peer] shared_secret at the same time.",
+            "请删除 [auth] trusted_networks，或同时为所有节点设置相同的 [peer] shared_secret。");
+
+    private static Message OfRefusedAddresses(string? name, string? addresses) => Say(
+            $"Node {name} has refused calls from other machines", $"节点 {name} 拒绝了来自其他机器的调用",
+            new($"It does not trust these addresses: {addresses}.", $"它不信任这些地址：{addresses}。"))
+        .Advise(
+            NextActions.Configure,
+            "For your clients, configure [auth] api_keys or trusted_networks. For a new or moved node, run xcron node "
+            + "add. For nodes behind NAT, set [peer] shared_secret.",
+            "如果是你的客户端，请配置 [auth] api_keys 或 trusted_networks。如果是新节点或迁移后的节点，请运行 "
+            + "xcron node add。如果节点在 NAT 之后，请设置 [peer] shared_secret。");
 
     private static Message Say(string english, string chinese, Wording? body = null) =>
         new(new(english, chinese), body ?? Wording.None);

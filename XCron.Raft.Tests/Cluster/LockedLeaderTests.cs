@@ -13,7 +13,6 @@ internal sealed class LockedLeaderTests
 
     private static readonly Guid ClusterId = new("6a1f0b52-3c1e-4c52-9a57-555555555555");
     private static readonly MemberOptions Options = new() { Address = "a:1", Peers = ["a:1", "p:1"] };
-    private static readonly byte[] Key = "the key of the cluster"u8.ToArray();
 
     private InMemoryDialer _dialer = null!;
     private InMemoryMembers _raft = null!;
@@ -31,59 +30,24 @@ internal sealed class LockedLeaderTests
         _changes = new MemberChanges(_raft, _dialer, Options, new ManualTime(), _rules, new(), Traces.None);
     }
 
-    [TestCase(4, "x:1", "4 at x:1, SameKey")]
-    [TestCase(4, "c:1", "4 at c:1, SameKey, in place of 3")]
-    [TestCase(3, "x:1", "3 at x:1, SameKey, from c:1")]
-    public async Task A_node_with_the_key_joins_replaces_and_moves(
-        int id, string host, string arrival, CancellationToken cancellationToken)
-    {
-        Run(id, host);
-
-        await _changes.AnswerAsync(Proved(TakeIn(id, host), Key), cancellationToken);
-        await _changes.AnswerAsync(Proved(TakeIn(id, host), Key), cancellationToken);
-
-        Assert.That(_rules.Arrivals, Is.EqualTo([arrival]));
-    }
-
-    [TestCase(4, "")]
-    [TestCase(4, "another key")]
-    [TestCase(3, "another key")]
-    public async Task A_node_without_the_key_neither_joins_nor_moves(
-        int id, string key, CancellationToken cancellationToken)
+    [TestCase(4)]
+    [TestCase(3)]
+    public async Task A_node_at_an_unknown_address_neither_joins_nor_moves(int id, CancellationToken cancellationToken)
     {
         Run(id, "x:1");
 
-        await AssertRefusedAsync(
-            Proved(TakeIn(id, "x:1"), ByteString.CopyFromUtf8(key).ToByteArray()), cancellationToken);
-    }
-
-    [TestCase(5, "x:1")]
-    [TestCase(4, "y:1")]
-    public async Task A_proof_is_of_no_use_for_another_id_or_address(
-        int id, string host, CancellationToken cancellationToken)
-    {
-        var stolen = TakeIn(id, host);
-        stolen.Proof = Proved(TakeIn(4, "x:1"), Key).Proof;
-
-        await AssertRefusedAsync(stolen, cancellationToken);
-    }
-
-    [Test]
-    public async Task An_empty_key_proves_nothing(CancellationToken cancellationToken)
-    {
-        _rules.Key = [];
-
-        await AssertRefusedAsync(Proved(TakeIn(4, "x:1"), []), cancellationToken);
+        await AssertRefusedAsync(TakeIn(id, "x:1"), cancellationToken);
     }
 
     [TestCase(4, "p:1", "4 at p:1, KnownAddress")]
     [TestCase(3, "p:1", "3 at p:1, KnownAddress, from c:1")]
     [TestCase(4, "c:1", "4 at c:1, KnownAddress, in place of 3")]
-    public async Task A_node_that_answers_at_a_known_address_needs_no_key(
+    public async Task A_node_that_answers_at_a_known_address_joins_moves_and_replaces(
         int id, string host, string arrival, CancellationToken cancellationToken)
     {
         Run(id, host);
 
+        await _changes.AnswerAsync(TakeIn(id, host), cancellationToken);
         await _changes.AnswerAsync(TakeIn(id, host), cancellationToken);
 
         Assert.That(_rules.Arrivals, Is.EqualTo([arrival]));
@@ -104,7 +68,7 @@ internal sealed class LockedLeaderTests
         await AssertRefusedAsync(TakeIn(1, "x:1"), cancellationToken);
 
     [Test]
-    public async Task The_leader_moves_itself_without_a_key(CancellationToken cancellationToken)
+    public async Task The_leader_moves_itself(CancellationToken cancellationToken)
     {
         _raft.Become(new Member(new NodeId(1), "old:1"), new Member(new NodeId(2), "b:1"));
 
@@ -147,8 +111,9 @@ internal sealed class LockedLeaderTests
     public async Task A_change_that_the_log_refuses_is_no_arrival(CancellationToken cancellationToken)
     {
         _raft.Refuses = static () => new ChangeOutcome.Refused(ChangeRefusal.TooManyMembers, default);
+        Run(4, "p:1");
 
-        await _changes.AnswerAsync(Proved(TakeIn(4, "x:1"), Key), cancellationToken);
+        await _changes.AnswerAsync(TakeIn(4, "p:1"), cancellationToken);
 
         Assert.That((_raft.Asked.Count, _rules.Arrivals.Count), Is.EqualTo((1, 0)));
     }
@@ -158,13 +123,14 @@ internal sealed class LockedLeaderTests
     {
         _raft.Refuses = () =>
         {
-            _raft.Become([.. _raft.Membership.Members, new Member(new NodeId(4), "x:1", Suffrage.Learner)]);
+            _raft.Become([.. _raft.Membership.Members, new Member(new NodeId(4), "p:1", Suffrage.Learner)]);
             return new ChangeOutcome.Unknown();
         };
+        Run(4, "p:1");
 
-        await _changes.AnswerAsync(Proved(TakeIn(4, "x:1"), Key), cancellationToken);
+        await _changes.AnswerAsync(TakeIn(4, "p:1"), cancellationToken);
 
-        Assert.That(_rules.Arrivals, Is.EqualTo(["4 at x:1, SameKey"]));
+        Assert.That(_rules.Arrivals, Is.EqualTo(["4 at p:1, KnownAddress"]));
     }
 
     private static MemberRequest TakeIn(int id, string host) => new()
@@ -174,12 +140,6 @@ internal sealed class LockedLeaderTests
         NodeId = (ulong)id,
         ClusterId = ByteString.CopyFrom(ClusterId.ToByteArray()),
     };
-
-    private static MemberRequest Proved(MemberRequest request, byte[] key)
-    {
-        request.Proof = KeyProof.Of(request, key);
-        return request;
-    }
 
     private void Run(int id, string host) =>
         _dialer.Identities[host] = new PeerIdentity(new NodeId((ulong)id), host, []).Reply;
@@ -196,13 +156,9 @@ internal sealed class LockedLeaderTests
 
     private sealed class LockedRules : ClusterRules
     {
-        public byte[] Key { get; set; } = LockedLeaderTests.Key;
-
         public List<string> Arrivals { get; } = [];
 
         public override bool IsLocked => true;
-
-        public override ReadOnlyMemory<byte> AdmissionKey => Key;
 
         public override void Arrived(MemberArrival arrival) => Arrivals.Add(
             $"{arrival.Id.Value} at {arrival.Address}, {arrival.Reason}"

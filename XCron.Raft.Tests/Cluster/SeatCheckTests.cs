@@ -25,6 +25,20 @@ internal sealed class SeatCheckTests
         await AssertStopsAsync(LookAsync("x:1", "y:1"), "a:1");
     }
 
+    // A copy of a single node, and copies of all nodes, would otherwise send everything a second time.
+    [TestCase(Distrust.ByOwnCluster, ExpectedResult = true)]
+    [TestCase(Distrust.ByAnyCluster, ExpectedResult = false)]
+    public async Task<bool> A_copy_waits_while_its_cluster_refuses_it_at_an_old_address(Distrust distrust)
+    {
+        _dialer.Identities["a:1"] = () => throw new PeerCallException("a:1: no", refused: false) { Distrust = distrust };
+        Run(2, "y:1");
+
+        var whyWait = await LookAsync();
+
+        Assert.That(await LookAsync("x:1", "y:1", "z:1"), Is.EqualTo(whyWait));
+        return whyWait?.Contains("still runs at a:1", StringComparison.Ordinal) == true;
+    }
+
     [Test]
     public async Task A_copy_finds_an_original_that_has_moved_since()
     {

@@ -40,7 +40,8 @@ internal sealed class MemberServiceTests
             kestrel.Listen(IPAddress.Loopback, 0, endpoint => endpoint.Protocols = HttpProtocols.Http2));
         builder.Services.AddGrpc();
         _app = builder.Build();
-        _app.MapGrpcService(ClusterPeer.BindService(new MemberService(_options.Secrets, () => station)));
+        var gate = new GrpcRaftTransport(new() { Secrets = _options.Secrets }).Gate;
+        _app.MapGrpcService(ClusterPeer.BindService(new MemberService(_options.Secrets, gate, () => station)));
         await _app.StartAsync();
         _address = new Uri(_app.Urls.Single()).Authority;
         _channels = new PeerChannels(_options, new(), new(), Traces.None);

@@ -18,8 +18,8 @@ internal sealed class RaftPeerServiceTests
     public void A_stream_that_comes_while_the_node_stops_is_refused_as_unavailable()
     {
         var service = new RaftPeerService(
-            () => null, new InboundStreams(), new PeerProcesses(static _ => { }), null!, Unlocked(),
-            new GrpcTransportOptions(), NullLogger.Instance, new CancellationToken(canceled: true));
+            () => null, new InboundStreams(), new PeerProcesses(static _ => { }), null!, null!, Unlocked(),
+            static () => [], new GrpcTransportOptions(), NullLogger.Instance, new CancellationToken(canceled: true));
 
         var refusal = Assert.ThrowsAsync<RpcException>(
             () => service.Control(new SilentPeer(), null!, new Call()));
@@ -38,6 +38,7 @@ internal sealed class RaftPeerServiceTests
         [
             () => service.Control(new Script<Envelope>(hello), new Discarded(), new Call()),
             () => service.Replicate(new Script<Envelope>(hello), new Discarded(), new Call()),
+            () => service.ListPeers(hello, new Call()),
             () => service.FetchSnapshot(snapshot, null!, new Call()),
             () => service.PushSnapshot(new Script<SnapshotChunk>(new SnapshotChunk { Answers = snapshot }), new Call()),
         ];
@@ -91,8 +92,8 @@ internal sealed class RaftPeerServiceTests
         var options = new GrpcTransportOptions { Secrets = new(Secret), CalledByOther = calledByOther };
         var transfers = new SnapshotTransfers(inbound, options, NullLogger.Instance, default);
         return new(
-            () => host, inbound, new PeerProcesses(static _ => { }), transfers, portLock ?? Unlocked(), options,
-            NullLogger.Instance, default);
+            () => host, inbound, new PeerProcesses(static _ => { }), transfers, new GrpcRaftTransport(options).Gate,
+            portLock ?? Unlocked(), static () => [], options, NullLogger.Instance, default);
     }
 
     private sealed class Script<T>(params T[] messages) : IAsyncStreamReader<T>

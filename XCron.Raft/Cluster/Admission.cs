@@ -141,25 +141,20 @@ internal sealed class Admission(
         .Where(member => member.Id != raft.Self).Select(static member => member.Address)
         .Union(hosts).Where(address => address != options.Address);
 
-    private MemberRequest RequestFrom(string former)
+    private MemberRequest RequestFrom(string former) => new()
     {
-        var request = new MemberRequest
-        {
-            SharedSecret = options.Secrets.Presented,
-            Action = MemberRequest.Types.Action.TakeIn,
-            Host = options.Address,
-            NodeId = raft.Self.Value,
-            Epoch = raft.Epoch,
-            LastIndex = raft.Leader == NodeId.None ? raft.LastIndex.Value : 0,
-            Term = raft.Term.Value,
-            MovesFrom = former,
-            Version = rules.Version,
-            Details = ByteString.CopyFrom(rules.Details.Span),
-            ClusterId = UnsafeByteOperations.UnsafeWrap(raft.Membership.ClusterId.ToByteArray()),
-        };
-        request.Proof = KeyProof.Of(request, rules.AdmissionKey);
-        return request;
-    }
+        SharedSecret = options.Secrets.Presented,
+        Action = MemberRequest.Types.Action.TakeIn,
+        Host = options.Address,
+        NodeId = raft.Self.Value,
+        Epoch = raft.Epoch,
+        LastIndex = raft.Leader == NodeId.None ? raft.LastIndex.Value : 0,
+        Term = raft.Term.Value,
+        MovesFrom = former,
+        Version = rules.Version,
+        Details = ByteString.CopyFrom(rules.Details.Span),
+        ClusterId = UnsafeByteOperations.UnsafeWrap(raft.Membership.ClusterId.ToByteArray()),
+    };
 
     private void Tell(string address, string why)
     {

@@ -3,8 +3,8 @@ using XCron.Raft.Cluster.Wire;
 namespace XCron.Raft.Cluster;
 
 /// <summary>
-/// Finds the reason for which the leader may accept a new member or a new address. Anybody can send a locked node a
-/// request, so the check believes nothing that the request only states. Thread-safe.
+/// Finds the reason for which the leader may accept a new member or a new address. Any program on a trusted machine
+/// can send a locked node a request, so the check believes nothing that the request only states. Thread-safe.
 /// </summary>
 internal sealed class AdmissionCheck(
     IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider time, ClusterRules rules,
@@ -17,8 +17,6 @@ internal sealed class AdmissionCheck(
             return AdmissionReason.OwnAddress;
         if (!rules.IsLocked)
             return AdmissionReason.Unlocked;
-        if (KeyProof.Holds(request, rules.AdmissionKey))
-            return AdmissionReason.SameKey;
 
         // Only known addresses are called, so a stranger cannot make this node connect anywhere else.
         var isKnown = raft.Membership.FindAt(request.Host) is not null || options.Peers.Contains(request.Host);

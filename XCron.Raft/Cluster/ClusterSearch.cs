@@ -14,7 +14,13 @@ internal sealed class ClusterSearch(
     Random random,
     ClusterTrace trace)
 {
-    /// <summary>Called with what the hosts have said, after each round that has found no cluster.</summary>
+    // The hosts that have refused this node's address when they were last asked.
+    private readonly HashSet<string> _refusing = [];
+
+    /// <summary>
+    /// Called with what the hosts have said, after each round that has found no cluster. A host that refuses this
+    /// node's address may well have one.
+    /// </summary>
     public Action<string> NotFound { get; init; } = static _ => { };
 
     /// <summary>Returns the members of the cluster as one of its nodes knows them, without this node.</summary>
@@ -27,8 +33,14 @@ internal sealed class ClusterSearch(
             random,
             trace.NoClusterYet)
         {
-            RoundFailed = NotFound,
+            RoundFailed = RoundFailed,
         }.RunAsync(AskAsync, stopping);
+
+    private void RoundFailed(string heard)
+    {
+        if (_refusing.Count == 0)
+            NotFound(heard);
+    }
 
     private async Task<HostAnswer> AskAsync(string address, CancellationToken cancellationToken)
     {
@@ -37,7 +49,18 @@ internal sealed class ClusterSearch(
             NodeId = identity.Self.Value, Address = identity.Address, SharedSecret = options.Secrets.Presented,
             Dialled = address,
         };
-        var reply = await dialer.IdentifyAsync(address, request, cancellationToken);
+        IdentifyReply reply;
+        try
+        {
+            _refusing.Remove(address);
+            reply = await dialer.IdentifyAsync(address, request, cancellationToken);
+        }
+        catch (PeerCallException failure) when (failure.Distrust != Distrust.None)
+        {
+            _refusing.Add(address);
+            return HostAnswer.Not("it does not trust the address of this node");
+        }
+
         if (KnownMembership.Read(reply, identity.Self) is not { } known)
             return HostAnswer.Not("it belongs to no cluster yet");
         if (reply.IsUndecided)

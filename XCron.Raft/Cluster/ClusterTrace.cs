@@ -56,6 +56,9 @@ internal sealed partial class ClusterTrace(ILogger logger)
     [LoggerMessage(4012, LogLevel.Error, "Cannot connect to {Address}: {Why}.")]
     public partial void TlsDiffers(string address, string why);
 
+    [LoggerMessage(4014, LogLevel.Warning, "{Address} refuses this node: {Why}.")]
+    public partial void NotTrusted(string address, string why);
+
     [LoggerMessage(4050, LogLevel.Information,
         "Node {Id} has moved from {Address} to {Found}. This node now uses the new address.")]
     public partial void MemberFound(NodeId id, string address, string found);
@@ -117,11 +120,6 @@ internal sealed partial class ClusterTrace(ILogger logger)
 
     [LoggerMessage(171, LogLevel.Warning, "The file {Name} cannot be written: {Why}. It records this node's moves")]
     public partial void SeatNotNoted(string name, string why);
-
-    [LoggerMessage(4070, LogLevel.Warning,
-        "Everybody who can reach port {Port} can read and change the data, unless Listen demands client "
-        + "certificates. Set SharedSecret on all nodes")]
-    public partial void PeersAreOpen(int port);
 
     [LoggerMessage(4071, LogLevel.Critical, "The application stops, because its Raft node cannot run: {Why}")]
     public partial void ApplicationStops(string why, Exception? failure);

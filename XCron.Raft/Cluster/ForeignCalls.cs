@@ -4,7 +4,11 @@ namespace XCron.Raft.Cluster;
 /// <param name="Cluster">The caller's cluster.</param>
 /// <param name="Caller">The caller's address. Empty if it is older than 0.6.</param>
 /// <param name="Seat">The address that it has for that member. Empty if it is older than 0.6.</param>
-internal sealed record ForeignCall(Guid Cluster, string Caller, string Seat);
+internal sealed record ForeignCall(Guid Cluster, string Caller, string Seat)
+{
+    /// <summary>Whether this node has refused the caller's address, so that anybody may have made the call.</summary>
+    public bool IsFromStranger { get; init; }
+}
 
 /// <summary>
 /// Notices that another cluster has a member at this node's address. Usually this node is that member, has lost its

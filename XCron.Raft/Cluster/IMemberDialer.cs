@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Raft.Cluster;
@@ -18,15 +19,29 @@ internal static class PeerProbe
     /// <exception cref="OperationCanceledException">There was no answer within the connect timeout.</exception>
     public static async Task<IdentifyReply> ProbeAsync(
         this IMemberDialer dialer, string address, NodeId self, MemberOptions options, TimeProvider time,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken, Guid? cluster = null)
     {
         using var late = new CancellationTokenSource(options.ConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         var request = new IdentifyRequest
         {
             NodeId = self.Value, Address = options.Address, SharedSecret = options.Secrets.Presented, Dialled = address,
+            ClusterId = ByteString.CopyFrom(cluster?.ToByteArray() ?? []),
         };
         return await dialer.IdentifyAsync(address, request, either.Token);
+    }
+
+    /// <summary>
+    /// Returns the addresses of a node's members and of those that it is adding, or null if it does not answer.
+    /// </summary>
+    public static async Task<string[]?> AskForMembersAsync(
+        this IMemberDialer dialer, string address, MemberOptions options, TimeProvider time,
+        CancellationToken cancellationToken)
+    {
+        // A question without an id changes nothing in the node that answers it.
+        if (await dialer.TryProbeAsync(address, NodeId.None, options, time, cancellationToken) is not { } node)
+            return null;
+        return [.. KnownMembership.AddressesOf(node), .. node.FoundHosts, .. node.Invitations?.Hosts ?? []];
     }
 
     /// <summary>

@@ -112,6 +112,7 @@ internal sealed class MemberStation
         }
 
         var stored = directory.InitialMembership is null ? null : Seat.ReadMembersUnlessHere();
+        Identity.Stored = stored;
         var origin = Seat.OriginOf(stored, Identity.Self) with { Proof = _proof };
         if (directory.InitialMembership is null)
         {
@@ -185,7 +186,13 @@ internal sealed class MemberStation
         return _changes?.AnswerAsync(request, cancellationToken) ?? Task.FromResult(MemberReplies.NotLeader);
     }
 
-    public void CalledByOther(ForeignCall call) => _foreign.Note(call, isAlone: Lone.Standing != Standing.NotAlone);
+    public void CalledByOther(ForeignCall call)
+    {
+        // A node that has lost its disk takes its former cluster for strangers. It must not begin to do that cluster's
+        // work a second time. A node that has data or other members has not just lost its disk.
+        if (!call.IsFromStranger || Lone.Standing == Standing.AloneAndEmpty)
+            _foreign.Note(call, isAlone: Lone.Standing != Standing.NotAlone);
+    }
 
     /// <summary>A process at this IP address calls as a node, and does not answer at that node's address.</summary>
     public void Claimed(NodeId id, string from)

@@ -183,17 +183,33 @@ internal sealed class MembershipCoordinator(
     private async Task<(IdentifyReply? Node, MemberReply? Refusal)> AskWhoAsync(
         string host, CancellationToken cancellationToken)
     {
-        try
+        var start = timeProvider.GetTimestamp();
+        while (true)
         {
-            return (await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken), null);
-        }
-        catch (PeerCallException failure)
-        {
-            return (null, MemberReplies.Refused($"{host} cannot be reached: {failure.Message}"));
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return (null, MemberReplies.Refused($"{host} did not respond in time; is it running?"));
+            try
+            {
+                return (await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken), null);
+            }
+            catch (PeerCallException failure) when (
+                failure.Distrust != Distrust.None && timeProvider.GetElapsedTime(start) < options.RequestTimeout * 2 / 3)
+            {
+                // A new node may know only another member. It needs up to a second to learn of this one from there.
+                await Task.Delay(options.MinBackoff, timeProvider, cancellationToken);
+            }
+            catch (PeerCallException failure) when (failure.Distrust != Distrust.None)
+            {
+                return (null, MemberReplies.Refused(
+                    $"{host} does not trust this cluster; start it with a running member in {options.Terms.Join}. It "
+                    + $"says: {failure.Message}"));
+            }
+            catch (PeerCallException failure)
+            {
+                return (null, MemberReplies.Refused($"{host} cannot be reached: {failure.Message}"));
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                return (null, MemberReplies.Refused($"{host} did not respond in time; is it running?"));
+            }
         }
     }
 

@@ -12,6 +12,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     // Each is set once, while the node starts. Other nodes may ask before or after that, and both answers are correct.
     private volatile Membership? _initial;
     private volatile Membership? _told;
+    private volatile Membership? _stored;
     private volatile Origin? _origin;
     private volatile IMemberAccess? _raft;
 
@@ -33,6 +34,23 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     {
         get => _told;
         set => _told = value;
+    }
+
+    /// <summary>The members in the directory of a node that may have moved; otherwise null.</summary>
+    public Membership? Stored
+    {
+        get => _stored;
+        set => _stored = value;
+    }
+
+    /// <summary>The addresses of the members as far as this node knows them, and those that it is adding.</summary>
+    public IEnumerable<string> KnownHosts
+    {
+        get
+        {
+            var members = (_raft?.Membership ?? _stored ?? _told)?.Members ?? [];
+            return members.Select(static member => member.Address).Concat(Addresses.FoundHosts).Concat(Invited.All);
+        }
     }
 
     /// <summary>Null until the Raft node may start.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Raft.Cluster;
@@ -17,6 +18,9 @@ internal sealed class SeatCheck(
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly ClusterTerms _terms = options.Terms;
+
+    // Where nodes of this cluster have refused this node's address in the current look.
+    private readonly ConcurrentDictionary<string, bool> _refusing = new();
 
     /// <exception cref="FormationException">The answer is from another process of this node.</exception>
     public static void RefuseCopy(IdentifyReply? node, PeerIdentity identity, ClusterTerms terms)
@@ -58,6 +62,7 @@ internal sealed class SeatCheck(
     /// <exception cref="FormationException">This directory is a copy.</exception>
     public async Task<string?> WhyWaitAsync(Membership stored, CancellationToken stopping)
     {
+        _refusing.Clear();
         string[] addresses = [.. stored.Members.Select(static member => member.Address)];
         var running = await FindAsync(addresses, stored.ClusterId, stopping);
 
@@ -73,6 +78,13 @@ internal sealed class SeatCheck(
             return null;
         foreach (var node in running)
             RefuseCopy(node, identity, _terms);
+
+        // A node that refuses this one does not say who it is, so it may be the original.
+        if (_refusing.Keys.Min(StringComparer.Ordinal) is { } refusing)
+        {
+            return $"its cluster still runs at {refusing}, which does not trust this address, so {_terms.Directory} "
+                + $"may be a copy. To move this node, stop the original and {_terms.HowToAdd}";
+        }
 
         // If a known address leads to this process, only its spelling has changed.
         if (identity.PeerHosts.Count == 0 || running.Any(IsThisProcess))
@@ -107,14 +119,27 @@ internal sealed class SeatCheck(
         {
             IdentifyReply? reply = null;
             for (var probe = 0; probe < MaxProbes && reply is null; probe++)
-                reply = await ProbeAsync(address, stopping);
+                reply = await ProbeAsync(address, stopping, cluster);
             return reply;
         }));
         return [.. replies.OfType<IdentifyReply>().Where(reply => KnownMembership.ClusterOf(reply) == cluster)];
     }
 
-    private Task<IdentifyReply?> ProbeAsync(string address, CancellationToken stopping) =>
-        dialer.TryProbeAsync(address, identity.Self, options, time, stopping);
+    /// <summary>Returns null if there was no answer.</summary>
+    private async Task<IdentifyReply?> ProbeAsync(string address, CancellationToken stopping, Guid? cluster = null)
+    {
+        try
+        {
+            return await dialer.ProbeAsync(address, identity.Self, options, time, stopping, cluster);
+        }
+        catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)
+        {
+            stopping.ThrowIfCancellationRequested();
+            if (failure is PeerCallException { Distrust: Distrust.ByOwnCluster })
+                _refusing[address] = true;
+            return null;
+        }
+    }
 
     private bool HasThisAddress(IdentifyReply node) => !node.CommittedMembership.IsEmpty
         && KnownMembership.Of(node.Membership)?.Find(identity.Self)?.Address == identity.Address;

@@ -10,7 +10,8 @@ namespace XCron.Raft.Grpc;
 
 /// <summary>
 /// Sends the messages of a node over gRPC streams. The host must map <see cref="Service"/> at this node's address in
-/// the membership, over HTTP/2, and pass the transport to the node.
+/// the membership, over HTTP/2, and pass the transport to the node. Without a secret or a client certificate, the
+/// service answers only this machine and the machines of the members.
 /// </summary>
 public sealed class GrpcRaftTransport : IRaftTransport
 {
@@ -44,6 +45,14 @@ public sealed class GrpcRaftTransport : IRaftTransport
     /// <param name="options">Options for the connections.</param>
     /// <param name="logger">Logs new, lost and rejected connections. Null: no logging.</param>
     public GrpcRaftTransport(GrpcTransportOptions options, ILogger? logger = null)
+        : this(options, logger, machines: null)
+    {
+    }
+
+    /// <param name="options">Options for the connections.</param>
+    /// <param name="logger">Null: no logging.</param>
+    /// <param name="machines">Who may call without a secret. Null: the peers, and those that they list.</param>
+    internal GrpcRaftTransport(GrpcTransportOptions options, ILogger? logger, KnownMachines? machines)
     {
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
@@ -51,9 +60,12 @@ public sealed class GrpcRaftTransport : IRaftTransport
         _pool = new PoolWatch(options.TimeProvider, _logger);
         _processes = new PeerProcesses(OnExited);
         _transfers = new SnapshotTransfers(_inbound, options, _logger, _stopping.Token);
-        _portLock = new PortLock(options.IsLocked, peer => _lanes.ContainsKey((peer, Lane.Control)));
+        _portLock = new PortLock(
+            () => options.Rules()?.IsLocked == true, peer => _lanes.ContainsKey((peer, Lane.Control)));
+        Gate = new PeerGate(machines ?? new(() => PeerHosts, AskForPeersAsync, options), options, _logger);
         var service = new RaftPeerService(
-            () => _host, _inbound, _processes, _transfers, _portLock, options, _logger, _stopping.Token);
+            () => _host, _inbound, _processes, _transfers, Gate, _portLock, () => PeerHosts, options, _logger,
+            _stopping.Token);
         Service = RaftPeer.BindService(service);
     }
 
@@ -62,6 +74,12 @@ public sealed class GrpcRaftTransport : IRaftTransport
     /// started.
     /// </summary>
     public ServerServiceDefinition Service { get; }
+
+    internal PeerGate Gate { get; }
+
+    /// <summary>Where the peers are. It includes those that are still told of their removal.</summary>
+    internal IEnumerable<string> PeerHosts =>
+        from lane in _lanes where lane.Key.Lane == Lane.Control select lane.Value.Location;
 
     Origin? IRaftTransport.Origin { get; set; }
 
@@ -140,6 +158,24 @@ public sealed class GrpcRaftTransport : IRaftTransport
     }
 
     private bool IsDown(NodeId peer, Lane lane) => _lanes.GetValueOrDefault((peer, lane))?.Client is null;
+
+    private async Task<string[]?> AskForPeersAsync(string location)
+    {
+        var (key, lane) = _lanes.FirstOrDefault(one => one.Key.Lane == Lane.Control && one.Value.Location == location);
+        if (lane?.Client is not { } client || _host is not { } host)
+            return null;
+
+        using var late = new CancellationTokenSource(_options.ConnectTimeout, _options.TimeProvider);
+        try
+        {
+            var hello = Handshake.EnvelopeOf(host, key.Peer, _options.Secrets.Presented);
+            return [.. (await client.ListPeersAsync(hello, cancellationToken: late.Token).ConfigureAwait(false)).Hosts];
+        }
+        catch (RpcException)
+        {
+            return null;
+        }
+    }
 
     private void DropForUnknown(NodeId peer)
     {

@@ -16,7 +16,8 @@ public sealed class GrpcTransportOptions
     private const long MinSnapshotBytesPerSecond = 65_536;
 
     /// <summary>
-    /// The secret that all nodes must send, or empty for none. Compared in constant time and never logged.
+    /// The secret that all nodes must send. Compared in constant time and never logged. If it is empty, a caller
+    /// without a client certificate must be on this machine or on a machine of the cluster.
     /// </summary>
     public string SharedSecret { get; init; } = "";
 
@@ -37,7 +38,7 @@ public sealed class GrpcTransportOptions
     /// <summary>
     /// Returns the current address of a member. Null, the default: the address in the membership. Use this if all nodes
     /// of a cluster have new addresses, because the membership cannot change before the nodes have found each other.
-    /// Called before every attempt to connect, from several threads. Must not block or throw.
+    /// Called often, and from several threads. Must not block or throw.
     /// </summary>
     public Func<Member, string>? Locate { get; init; }
 
@@ -88,6 +89,9 @@ public sealed class GrpcTransportOptions
     /// <summary>Finds the addresses of a host name, and may block. Default: the system's lookup.</summary>
     internal Func<string, IPAddress[]> LookUp { get; init; } = Dns.GetHostAddresses;
 
+    /// <summary>Finds the addresses of this machine. Default: those of its network cards.</summary>
+    internal Func<IPAddress[]?> FindOwnAddresses { get; init; } = KnownMachines.OwnAddresses;
+
     /// <summary>Is told of each stream that a node of another cluster tries to open. Must not block.</summary>
     internal Action<ForeignCall>? CalledByOther { get; init; }
 
@@ -97,8 +101,11 @@ public sealed class GrpcTransportOptions
     /// </summary>
     internal Action<NodeId, string>? Claimed { get; init; }
 
-    /// <summary>Returns <see cref="ClusterRules.IsLocked"/>. Called for messages while there are no peers.</summary>
-    internal Func<bool> IsLocked { get; init; } = static () => false;
+    /// <summary>Returns the rules of the application, or null if there are none yet.</summary>
+    internal Func<ClusterRules?> Rules { get; init; } = static () => null;
+
+    /// <summary>The names in refusals.</summary>
+    internal ClusterTerms Terms { get; init; } = new() { HowToAdd = "call AddLearnerAsync on the leader" };
 
     /// <summary>Where time comes from. Default: the system's.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;

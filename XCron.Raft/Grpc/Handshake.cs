@@ -88,8 +88,8 @@ internal static class Handshake
     }
 
     /// <summary>
-    /// Returns the call if it comes from another cluster that has a member at this node. A node without a secret is
-    /// open to all, so it does not compare the caller's.
+    /// Returns the call if it comes from another cluster that has a member at this node. A node without a secret
+    /// does not compare the caller's.
     /// </summary>
     public static ForeignCall? ForeignCallOf(Hello? hello, IRaftTransportHost host, SharedSecrets secrets)
     {
@@ -131,6 +131,11 @@ internal static class Handshake
 
         return secret;
     }
+
+    /// <summary>Whether the caller has the data of this cluster from an older epoch.</summary>
+    public static bool IsFromBeforeRecovery(Hello? hello, IRaftTransportHost host) =>
+        hello is { ClusterId.Length: 16, Epoch: >= 0 } && new Guid(hello.ClusterId.Span) == host.ClusterId
+        && hello.Epoch < host.Epoch;
 
     /// <summary>The newer epoch of the cluster, if the caller was rejected for this reason.</summary>
     public static long? NewerEpochOf(RpcException refusal) =>

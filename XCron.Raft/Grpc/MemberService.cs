@@ -6,14 +6,25 @@ namespace XCron.Raft.Grpc;
 
 /// <summary>Answers the calls by which nodes find each other and change the members.</summary>
 /// <param name="secrets">Callers must have one of them.</param>
+/// <param name="gate">Checks callers while there is no secret.</param>
 /// <param name="station">Returns null while the node has not begun to start, and after it has stopped.</param>
-internal sealed class MemberService(SharedSecrets secrets, Func<MemberStation?> station) : ClusterPeer.ClusterPeerBase
+internal sealed class MemberService(SharedSecrets secrets, PeerGate gate, Func<MemberStation?> station)
+    : ClusterPeer.ClusterPeerBase
 {
-    public override Task<IdentifyReply> Identify(IdentifyRequest request, ServerCallContext context) =>
-        Task.FromResult(StationFor(request.SharedSecret).Answer(request));
+    public override async Task<IdentifyReply> Identify(IdentifyRequest request, ServerCallContext context)
+    {
+        var answering = StationFor(request.SharedSecret);
+        var namesThisCluster = !request.ClusterId.IsEmpty && request.ClusterId == answering.Identity.Reply().ClusterId;
+        await gate.CheckAsync(context, namesThisCluster).ConfigureAwait(false);
+        return answering.Answer(request);
+    }
 
-    public override Task<MemberReply> ChangeMembers(MemberRequest request, ServerCallContext context) =>
-        StationFor(request.SharedSecret).AnswerAsync(request, context.CancellationToken);
+    public override async Task<MemberReply> ChangeMembers(MemberRequest request, ServerCallContext context)
+    {
+        var answering = StationFor(request.SharedSecret);
+        await gate.CheckAsync(context).ConfigureAwait(false);
+        return await answering.AnswerAsync(request, context.CancellationToken).ConfigureAwait(false);
+    }
 
     private MemberStation StationFor(string presented) => secrets.Match(presented) is not null
         ? station() ?? throw new RpcException(new Status(StatusCode.Unavailable, "the node is not running"))

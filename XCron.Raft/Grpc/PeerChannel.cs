@@ -66,6 +66,16 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
     /// </summary>
     public string? NameProblem => _nameProblem;
 
+    public static Task<IPAddress[]> OnOwnThreadAsync(Func<IPAddress[]> lookUp) => Task.Factory.StartNew(
+        lookUp,
+        CancellationToken.None,
+        TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach,
+        TaskScheduler.Default);
+
+    /// <summary>Whether DNS works and has no such name. Another machine may have its old address by now.</summary>
+    public static bool IsNameGone(SocketException failure) =>
+        failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData;
+
     public async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
@@ -103,13 +113,7 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
     public async Task<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken)
     {
         if (_lookup is null or { IsCompleted: true })
-        {
-            _lookup = Task.Factory.StartNew(
-                () => _known = options.LookUp(host),
-                CancellationToken.None,
-                TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach,
-                TaskScheduler.Default);
-        }
+            _lookup = OnOwnThreadAsync(() => _known = options.LookUp(host));
 
         var known = _known;
         var patience = known is null ? Timeout.InfiniteTimeSpan : options.ConnectTimeout / 4;
@@ -128,9 +132,7 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
         catch (SocketException failure)
         {
             _nameProblem = $"the DNS lookup of {host} failed: {failure.Message}";
-
-            // If the name is gone, another node may have its old address by now.
-            if (known is null || failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
+            if (known is null || IsNameGone(failure))
                 throw;
             return known;
         }

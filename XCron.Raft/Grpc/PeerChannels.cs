@@ -19,11 +19,22 @@ internal sealed class PeerChannels(
 
     private static readonly TimeSpan RemindInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>A node that is refused tries again within 2 s, so an older refusal no longer holds.</summary>
+    private static readonly TimeSpan RefusalMemory = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
 
     // Guarded by the gate. One entry for each address in a membership, in the configuration or in a request.
     private readonly Dictionary<string, PeerConnection> _connections = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, long> _toldAt = new(StringComparer.Ordinal);
+
+    // By address. Written by calls, read by health checks.
+    private readonly ConcurrentDictionary<string, (string Why, long Timestamp)> _refusals = new(StringComparer.Ordinal);
+
+    /// <summary>The words of a node that does not trust the address of this one, or null.</summary>
+    public string? WhyUntrusted => _refusals
+        .Where(refusal => transport.TimeProvider.GetElapsedTime(refusal.Value.Timestamp) < RefusalMemory)
+        .Select(static refusal => $"{refusal.Key} refuses this node: {refusal.Value.Why}").Min(StringComparer.Ordinal);
 
     /// <summary>Returns the members that are expected at their addresses, or null if none are known.</summary>
     public Func<Membership?> Members { get; init; } = static () => null;
@@ -35,6 +46,7 @@ internal sealed class PeerChannels(
         async connection =>
         {
             var node = await connection.IdentifyAsync(request, cancellationToken).ConfigureAwait(false);
+            _refusals.TryRemove(address, out _);
             if (node.Address != address)
                 Drop(address, connection);
             return node;
@@ -107,9 +119,12 @@ internal sealed class PeerChannels(
         catch (RpcException failure)
         {
             var difference = TlsDifferenceOf(failure);
-            if (difference is not null)
-                Remind(address, difference);
-            throw PeerCallException.Of(address, failure, difference);
+            if (difference is not null && IsTimeToRemind(address))
+                trace.TlsDiffers(address, difference);
+            var distrust = PeerGate.DistrustOf(failure);
+            if (distrust != Distrust.None)
+                NoteRefusal(address, failure.Status.Detail);
+            throw PeerCallException.Of(address, failure, difference, distrust);
         }
         catch (OperationCanceledException failure) when (!cancellationToken.IsCancellationRequested)
         {
@@ -172,13 +187,20 @@ internal sealed class PeerChannels(
         _ => null,
     };
 
-    private void Remind(string address, string difference)
+    private void NoteRefusal(string address, string why)
+    {
+        _refusals[address] = (why, transport.TimeProvider.GetTimestamp());
+        if (IsTimeToRemind(address))
+            trace.NotTrusted(address, why);
+    }
+
+    private bool IsTimeToRemind(string address)
     {
         var time = transport.TimeProvider;
         if (_toldAt.TryGetValue(address, out var told) && time.GetElapsedTime(told) < RemindInterval)
-            return;
+            return false;
 
         _toldAt[address] = time.GetTimestamp();
-        trace.TlsDiffers(address, difference);
+        return true;
     }
 }

@@ -65,6 +65,9 @@ internal sealed class PeerLane : IAsyncDisposable
     /// <summary>The address according to the membership.</summary>
     public string Address => _peer.Address;
 
+    /// <summary>Where the peer is now.</summary>
+    public string Location => _options.Locate?.Invoke(_peer) ?? _peer.Address;
+
     /// <summary>False while the lane only stays to tell a node of its removal.</summary>
     public bool IsMember
     {
@@ -156,7 +159,7 @@ internal sealed class PeerLane : IAsyncDisposable
     /// <summary>An invalid address, which a log can contain, fails like any other attempt to connect.</summary>
     private Connection Locate()
     {
-        _location = _options.Locate?.Invoke(_peer) ?? _peer.Address;
+        _location = Location;
         if (_connection is { } former && former.Address == _location)
             return former;
 

@@ -16,23 +16,18 @@ internal sealed class RaftPeerService(
     InboundStreams inbound,
     PeerProcesses processes,
     SnapshotTransfers transfers,
+    PeerGate gate,
     PortLock portLock,
+    Func<IEnumerable<string>> peerHosts,
     GrpcTransportOptions options,
     ILogger logger,
     CancellationToken stopping)
     : RaftPeer.RaftPeerBase
 {
-    private const int MaxSaid = 16;
-
-    private static readonly TimeSpan RemindInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ClaimInterval = TimeSpan.FromSeconds(1);
 
     private readonly SnapshotSender _snapshots = new(options);
-    private readonly Lock _gate = new();
-
-    // Guarded by the gate: the reasons for refusals that were logged since this time.
-    private readonly HashSet<string> _said = [];
-    private long _saidSince;
+    private readonly LogFilter _logged = new(options.TimeProvider, TimeSpan.FromSeconds(10));
 
     public override Task Replicate(
         IAsyncStreamReader<Envelope> requestStream,
@@ -49,7 +44,7 @@ internal sealed class RaftPeerService(
     public override async Task FetchSnapshot(
         FetchSnapshotRequest request, IServerStreamWriter<SnapshotChunk> responseStream, ServerCallContext context)
     {
-        var (host, _) = Admit(request.Hello, new NodeId(request.To), context);
+        var (host, _) = await AdmitAsync(request.Hello, new NodeId(request.To), context).ConfigureAwait(false);
         if (portLock.IsClosed)
             throw OnlyMember();
 
@@ -66,12 +61,18 @@ internal sealed class RaftPeerService(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         var first = await requestStream.MoveNext(ending.Token).ConfigureAwait(false) ? requestStream.Current : null;
         var request = first?.Answers ?? new FetchSnapshotRequest();
-        Admit(request.Hello, new NodeId(request.From), context);
+        await AdmitAsync(request.Hello, new NodeId(request.From), context).ConfigureAwait(false);
         if (portLock.IsClosed)
             throw OnlyMember();
 
         await transfers.ReceiveAsync(request, requestStream).ConfigureAwait(false);
         return new PushSnapshotResponse();
+    }
+
+    public override async Task<PeerList> ListPeers(Envelope request, ServerCallContext context)
+    {
+        await AdmitAsync(request.Hello, new NodeId(request.To), context).ConfigureAwait(false);
+        return new PeerList { Hosts = { peerHosts() } };
     }
 
     private async Task ServeAsync(
@@ -93,7 +94,7 @@ internal sealed class RaftPeerService(
         }
 
         var first = requests.Current;
-        var (host, secret) = Admit(first.Hello, new NodeId(first.To), context);
+        var (host, secret) = await AdmitAsync(first.Hello, new NodeId(first.To), context).ConfigureAwait(false);
         Handshake.ProveSeat(first.Hello, host);
         var peer = new NodeId(first.From);
         var hello = Handshake.EnvelopeOf(host, peer, secret);
@@ -149,12 +150,18 @@ internal sealed class RaftPeerService(
     private void NoteClaim(NodeId peer, ServerCallContext context)
     {
         var from = context.GetHttpContext().Connection.RemoteIpAddress;
-        options.Claimed?.Invoke(peer, $"{(from is { IsIPv4MappedToIPv6: true } ? from.MapToIPv4() : from)}");
+        options.Claimed?.Invoke(peer, from is null ? "" : $"{KnownMachines.Unmapped(from)}");
     }
 
-    private (IRaftTransportHost Host, string Secret) Admit(Hello? hello, NodeId to, ServerCallContext context)
+    private async ValueTask<(IRaftTransportHost Host, string Secret)> AdmitAsync(
+        Hello? hello, NodeId to, ServerCallContext context)
     {
         var host = hostOrNone() ?? throw NotRunning();
+
+        // The handshake refuses a node from before a recovery, and that stops it. Its address may be unknown by now,
+        // but with another refusal it could go on as a second cluster.
+        if (!Handshake.IsFromBeforeRecovery(hello, host))
+            await CheckAddressAsync(hello, host, context).ConfigureAwait(false);
         try
         {
             // The handshake would stop this node, because it takes a higher epoch for a recovery of the cluster.
@@ -164,7 +171,7 @@ internal sealed class RaftPeerService(
         }
         catch (RpcException refusal)
         {
-            if (IsNews(refusal.Status.Detail))
+            if (_logged.IsNews(refusal.Status.Detail))
                 RaftTrace.PeerRefused(logger, context.Peer, refusal.Status.Detail);
             if (Handshake.ForeignCallOf(hello, host, options.Secrets) is { } call)
                 options.CalledByOther?.Invoke(call);
@@ -172,18 +179,16 @@ internal sealed class RaftPeerService(
         }
     }
 
-    /// <summary>Callers try again every second, which is too often for the log.</summary>
-    private bool IsNews(string reason)
+    private async ValueTask CheckAddressAsync(Hello? hello, IRaftTransportHost host, ServerCallContext context)
     {
-        lock (_gate)
+        try
         {
-            if (options.TimeProvider.GetElapsedTime(_saidSince) >= RemindInterval)
-            {
-                _saidSince = options.TimeProvider.GetTimestamp();
-                _said.Clear();
-            }
-
-            return _said.Count < MaxSaid && _said.Add(reason);
+            await gate.CheckAsync(context).ConfigureAwait(false);
+        }
+        catch (RpcException) when (Handshake.ForeignCallOf(hello, host, options.Secrets) is { } call)
+        {
+            options.CalledByOther?.Invoke(call with { IsFromStranger = true });
+            throw;
         }
     }
 

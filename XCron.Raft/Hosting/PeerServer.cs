@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using XCron.Raft.Cluster;
 using XCron.Raft.Grpc;
 
 namespace XCron.Raft.Hosting;
@@ -19,11 +18,6 @@ internal static class PeerServer
     public static WebApplication Build(ClusterOptions options, ClusterNode node, ILoggerFactory loggers)
     {
         var address = new Uri($"http://{options.Address}");
-
-        // TLS alone does not check who calls, and what Listen demands of callers cannot be seen from here.
-        if (!address.IsLoopback && options.Secrets.Presented.Length == 0)
-            new ClusterTrace(ClusterNode.LoggerOf(loggers)).PeersAreOpen(address.Port);
-
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.Logging.AddProvider(new ForwardedLog(loggers)).SetMinimumLevel(LogLevel.Warning);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();

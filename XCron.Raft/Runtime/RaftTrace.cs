@@ -67,6 +67,9 @@ internal static partial class RaftTrace
     [LoggerMessage(16, LogLevel.Warning, "Rejected a connection from {Remote}: {Reason}")]
     public static partial void PeerRefused(ILogger logger, string remote, string reason);
 
+    [LoggerMessage(62, LogLevel.Warning, "Refused a call on the port for other nodes: {Why}")]
+    public static partial void CallerNotTrusted(ILogger logger, string why);
+
     [LoggerMessage(22, LogLevel.Information,
         "The process of {Peer} has ended: its machine refuses connections, or a different process responds")]
     public static partial void PeerExited(ILogger logger, NodeId peer);

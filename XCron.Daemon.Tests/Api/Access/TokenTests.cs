@@ -23,7 +23,7 @@ internal sealed class TokenTests : IDisposable
     public TokenTests()
     {
         _issuer = new FakeIssuer(_clock, _log);
-        _keys = new ApiKeys([KeyOf("read", "a.key.with-dots")], isOpenToAll: true, _issuer.SignInWith(Admins))
+        _keys = new ApiKeys([KeyOf("read", "a.key.with-dots")], _issuer.SignInWith(Admins))
         {
             Refusals = new(new Listener<ApiKeys>(_log), _clock),
         };

@@ -8,18 +8,13 @@ internal sealed class OpenPortWarningTests
         "auth.api_keys = ['admin:sha256:0000000000000000000000000000000000000000000000000000000000000000']\n";
 
     private const string Join = "peer.join = ['10.0.0.2:8899']\n";
-    private const string Secret = "peer.shared_secret = 'a long random text'\n";
 
-    [TestCase("", ExpectedResult = "http_port peer_port")]
-    [TestCase("bind = '::'", ExpectedResult = "http_port peer_port")]
-    [TestCase("auth.open = true", ExpectedResult = "http_port peer_port")]
-    [TestCase(Secret, ExpectedResult = "http_port")]
-    [TestCase(Keys, ExpectedResult = "")]
-    [TestCase(Keys + Join, ExpectedResult = "peer_port")]
-    [TestCase(Keys + Join + Secret, ExpectedResult = "")]
-    [TestCase("bind = '127.0.0.1'", ExpectedResult = "")]
-    [TestCase("bind = '::1'", ExpectedResult = "")]
-    [TestCase("bind = '127.0.0.1'\npeer.join = ['127.0.0.1:8900']", ExpectedResult = "peer_port")]
+    [TestCase("", ExpectedResult = "")]
+    [TestCase(Join, ExpectedResult = "")]
+    [TestCase("auth.trusted_networks = ['gateway', '10.1.0.0/16']", ExpectedResult = "")]
+    [TestCase("auth.open = true", ExpectedResult = "http_port")]
+    [TestCase(Keys + "auth.open = true", ExpectedResult = "")]
+    [TestCase("bind = '127.0.0.1'\nauth.open = true", ExpectedResult = "")]
     public string The_check_warns_of_each_port_that_strangers_can_use(string file)
     {
         using var configuration = new LoadedConfiguration().WithFile(file);
@@ -30,11 +25,11 @@ internal sealed class OpenPortWarningTests
     }
 
     [Test]
-    public void The_check_warns_of_the_file_that_the_packages_install()
+    public void The_file_that_the_packages_install_needs_no_warning()
     {
         using var configuration = new LoadedConfiguration().WithFile(ConfigurationText.DefaultFile());
 
-        Assert.That(WarningsOf(configuration), Does.Contain("http_port 8000").And.Contain("peer_port 8899"));
+        Assert.That(WarningsOf(configuration), Is.Empty);
     }
 
     [TestCase("", ExpectedResult = true)]

@@ -7,7 +7,8 @@ namespace XCron.Daemon.Tests.Node.Cluster;
 
 internal sealed class ClusterPeerServiceTests
 {
-    private static readonly ClusterPeerService Service = new(new() { Secrets = new("s3cret") }, new FixedReplies());
+    private static readonly ClusterPeerService Service =
+        new(new() { Secrets = new("s3cret") }, static _ => default, new FixedReplies());
 
     [Test]
     public async Task It_says_how_it_is() =>
@@ -21,6 +22,22 @@ internal sealed class ClusterPeerServiceTests
         Assert.That(() => Service.Status(new() { SharedSecret = "guess" }, null!), isRefusal);
         Assert.That(() => Service.ProbeService(new(), null!), Throws.TypeOf<RpcException>());
         Assert.That(() => Service.TestCallback(new(), null!), Throws.TypeOf<RpcException>());
+    }
+
+    [Test]
+    public void An_address_that_is_not_trusted_is_refused_everywhere()
+    {
+        var refusal = new RpcException(new Status(StatusCode.FailedPrecondition, "not trusted"));
+        var service = new ClusterPeerService(new(), _ => throw refusal, new FixedReplies());
+        Func<Task>[] calls =
+        [
+            () => service.Status(new(), null!), () => service.ProbeService(new(), null!),
+            () => service.TestCallback(new(), null!), () => service.CopyHistory(new(), null!),
+        ];
+
+        Assert.That(calls, Has.Length.EqualTo(ClusterPeer.Descriptor.Methods.Count));
+        foreach (var call in calls)
+            Assert.That(() => call(), Throws.Exception.SameAs(refusal));
     }
 
     private sealed class FixedReplies : IPeerRequests

@@ -68,5 +68,6 @@ internal sealed class MemberRulesTests
     }
 
     private static MemberRules NewRules(InMemoryRaft raft, ITaskReader tasks, KnownPeers peers) =>
-        new(raft, tasks, peers, new PeerPortLock(), new ArrivalJournal(raft, tasks, TimeProvider.System, audit: null));
+        new(raft, tasks, peers, new AddressTrust([], TimeProvider.System),
+            new ArrivalJournal(raft, tasks, TimeProvider.System, audit: null));
 }

@@ -70,6 +70,23 @@ internal sealed class ApiEndpoints
         ? HandleAsync(context)
         : next(context));
 
+    /// <summary>
+    /// Keeps other paths from those who may not use the API. The refusal is plain text, because a person reads it.
+    /// </summary>
+    public void MapGuard(IApplicationBuilder app) => app.Use(next => async context =>
+    {
+        var request = context.Request;
+        if (!_parts.Keys.AreOff || await _parts.Keyless.RefusePageAsync(request) is not { } refusal)
+        {
+            await next(context);
+            return;
+        }
+
+        context.Response.StatusCode = StatusCodes.Status403Forbidden;
+        context.Response.ContentType = "text/plain; charset=utf-8";
+        await context.Response.WriteAsync($"{refusal.Text.In(HttpCaller.LanguageOf(request))}\n");
+    });
+
     /// <summary>Responds to all requests that no other middleware has handled. Map this last.</summary>
     public void MapRest(IApplicationBuilder app) => app.Run(HandleAsync);
 
@@ -90,6 +107,8 @@ internal sealed class ApiEndpoints
                 await ResponseWriter.ErrorAsync(context, requestId, UnknownPath(request));
             else if (request.Method != route.Call.Method)
                 await RefuseMethodAsync(context, requestId, route.Call);
+            else if (await RefuseKeylessAsync(request, route.Call) is { } stranger)
+                await ResponseWriter.ErrorAsync(context, requestId, stranger);
             else if (RefuseOrReroute(request, ref route) is { } refusal)
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
@@ -147,7 +166,9 @@ internal sealed class ApiEndpoints
         IApiEndpoint EndpointOf(ApiCall call)
         {
             var endpoint = call.Binding.CreateEndpoint(scope, call);
-            return call.IsStream ? new RevocableEndpoint(endpoint, parts.Keys, parts.State.Time) : endpoint;
+            return call.IsStream
+                ? new RevocableEndpoint(endpoint, parts.Keys, parts.Keyless, parts.State.Time)
+                : endpoint;
         }
     }
 
@@ -213,6 +234,11 @@ internal sealed class ApiEndpoints
     private static bool IsOwn(string? path) =>
         path?.StartsWith(Prefix, StringComparison.Ordinal) == true
         || path == ApiCalls.OpenApi.Path || path == ApiCalls.ExactOpenApi.Path;
+
+    private ValueTask<ApiError?> RefuseKeylessAsync(HttpRequest request, ApiCall call) =>
+        call.Role != ApiRole.None && _parts.Keys.IsKeyless(request)
+            ? _parts.Keyless.RefuseCallAsync(request, call)
+            : default;
 
     /// <summary>Returns the error, or null. For a key with a prefix, changes to the route of that prefix.</summary>
     private ApiError? RefuseOrReroute(HttpRequest request, ref Route route)

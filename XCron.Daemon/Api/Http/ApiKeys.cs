@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using XCron.Daemon.Api.Access;
@@ -11,11 +10,11 @@ namespace XCron.Daemon.Api.Http;
 
 /// <summary>
 /// Decides who may call, by the API keys and the tokens of [auth.oidc]. Keys are stored as SHA-256 hashes. They are
-/// long and random, so a slow hash would not be safer. With neither keys nor tokens, only this machine and private
-/// networks can use the API, unless it is open to everybody. Thread-safe.
+/// long and random, so a slow hash would not be safer. With neither keys nor tokens, <see cref="KeylessAccess"/>
+/// decides. Thread-safe.
 /// </summary>
 /// <remarks>The keys can be replaced. A request keeps those that it was checked with.</remarks>
-internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll = false, SignIn? signIn = null)
+internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, SignIn? signIn = null)
 {
     public const string KeyHeader = "X-Api-Key";
     private const string Bearer = "Bearer ";
@@ -23,14 +22,6 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     private const int MaxStackBytes = 512;
 
     private static readonly ApiError NoneFits = new(ApiCode.NoKey, NodeRefusals.NoKey);
-
-    /// <summary>Loopback, private (RFC 1918, 4193), shared (RFC 6598) and link-local addresses.</summary>
-    private static readonly IPNetwork[] NearNetworks =
-    [
-        IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("10.0.0.0/8"), IPNetwork.Parse("172.16.0.0/12"),
-        IPNetwork.Parse("192.168.0.0/16"), IPNetwork.Parse("100.64.0.0/10"), IPNetwork.Parse("169.254.0.0/16"),
-        IPNetwork.Parse("::1/128"), IPNetwork.Parse("fc00::/7"), IPNetwork.Parse("fe80::/10"),
-    ];
 
     private readonly KeySet _first = new([.. hashes], [], signIn);
 
@@ -50,6 +41,9 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
 
     /// <summary>Null without [auth.oidc].</summary>
     public SignIn? SignIn => Current.SignIn;
+
+    /// <summary>Whether the node has neither keys nor a sign-in now.</summary>
+    public bool AreOff => Current.IsOpen;
 
     private KeySet Current => _replaced ?? _first;
 
@@ -79,6 +73,9 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         return TokenOf(request.Headers) is { } token ? CheckAsync(request, keys.SignIn, token) : default;
     }
 
+    /// <summary>Whether this request is judged by its address, because the node has no keys and no sign-in.</summary>
+    public bool IsKeyless(HttpRequest request) => KeysOf(request).IsOpen;
+
     /// <summary>Returns the error if this request may not make a call with the given role, or null.</summary>
     /// <param name="request">The request.</param>
     /// <param name="needed">The role of the call.</param>
@@ -90,10 +87,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
             return null;
         var keys = KeysOf(request);
         if (keys.IsOpen)
-        {
-            return (isOpenToAll ? null : RefuseStranger(request.HttpContext.Connection.RemoteIpAddress))
-                ?? DnsRebinding.Refuse(request, IsOwnName);
-        }
+            return DnsRebinding.Refuse(request, IsOwnName);
 
         if (Find(request) is not { } caller)
             return RefuseUnknown(request, keys);
@@ -162,21 +156,6 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     /// <summary>Check both headers, because a proxy can use one of them for its own purposes.</summary>
     private static ApiKeyHash? FindInHeaders(HttpRequest request, ApiKeyHash[] keys) =>
         FindByHash(BearerOf(request.Headers), keys) ?? FindByHash(request.Headers[KeyHeader], keys);
-
-    /// <param name="client">The address of the client. Null if the request did not come over a network.</param>
-    private static ApiError? RefuseStranger(IPAddress? client)
-    {
-        if (client is null)
-            return null;
-        var address = client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
-        foreach (var network in NearNetworks)
-        {
-            if (network.Contains(address))
-                return null;
-        }
-
-        return new ApiError(ApiCode.NotAllowed, NodeRefusals.PublicAddress(address));
-    }
 
     private static string? BearerOf(IHeaderDictionary headers)
     {

@@ -37,8 +37,10 @@ internal sealed record ApiParts
     /// <summary>The current rates, or null if they are not known yet.</summary>
     public required Func<RateFigures?> Rates { get; init; }
 
-    /// <summary>If there are no keys, the API is open.</summary>
     public required ApiKeys Keys { get; init; }
+
+    /// <summary>Decides who gets in while there are no keys.</summary>
+    public required KeylessAccess Keyless { get; init; }
 
     /// <summary>Completes when this node has compared its clock and its version with those of the others.</summary>
     public required Task TimeSettled { get; init; }

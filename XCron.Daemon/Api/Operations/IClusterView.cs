@@ -138,8 +138,11 @@ internal sealed record MemberFigures
     /// <summary>Whether its clients need a key or a token.</summary>
     public bool? IsApiGuarded { get; init; }
 
-    /// <summary>Whether strangers on the network can get around its API keys by its peer port.</summary>
+    /// <summary>Whether its trusted networks can get around its API keys by its peer port.</summary>
     public bool IsPeerPortOpen { get; init; }
+
+    /// <summary>The IP addresses whose calls it has refused lately, because it does not trust them.</summary>
+    public IReadOnlyList<string> RefusedAddresses { get; init; } = [];
 
     /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
     public IReadOnlyList<string> OddSettings { get; init; } = [];

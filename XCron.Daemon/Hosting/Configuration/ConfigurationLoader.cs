@@ -177,6 +177,8 @@ internal static class ConfigurationLoader
     {
         MachineName = environment.HostName,
         MachineAddresses = environment.Addresses,
+        TrustedNetworks =
+            [.. values.Get(Settings.TrustedNetworks).SelectMany(one => one.Resolve(environment.FindGateways()))],
         RaftDir = Path.GetFullPath(values.Get(Settings.RaftDir), environment.WorkingDirectory),
         DefaultTimezone = zone,
 

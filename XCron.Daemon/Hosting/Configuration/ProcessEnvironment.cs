@@ -24,6 +24,9 @@ internal sealed record ProcessEnvironment
     /// <summary>The addresses of this machine.</summary>
     public IReadOnlyList<IPAddress> Addresses { get; init; } = [];
 
+    /// <summary>Returns the gateways of this machine.</summary>
+    public Func<IReadOnlyList<IPAddress>> FindGateways { get; init; } = static () => [];
+
     /// <summary>Returns the first line of standard input; null if it is empty or a terminal.</summary>
     public Func<string?> ReadInputLine { get; init; } = static () => null;
 
@@ -42,14 +45,15 @@ internal sealed record ProcessEnvironment
             .ToDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? ""),
         WorkingDirectory = System.Environment.CurrentDirectory,
         HostName = System.Environment.MachineName,
-        Addresses = OwnAddresses(),
+        Addresses = OfCards(static card => card.UnicastAddresses.Select(static own => own.Address)),
+        FindGateways = static () => OfCards(static card => card.GatewayAddresses.Select(static one => one.Address)),
         ReadInputLine = static () => Console.IsInputRedirected ? Console.In.ReadLine() : null,
         LocalZone = TimeZoneInfo.Local,
         HasOpenSsl = OpenSsl.IsThere,
         Descriptors = FileDescriptors.OfThisProcess(),
     };
 
-    private static List<IPAddress> OwnAddresses()
+    private static List<IPAddress> OfCards(Func<IPInterfaceProperties, IEnumerable<IPAddress>> addressesOf)
     {
         try
         {
@@ -57,8 +61,8 @@ internal sealed record ProcessEnvironment
             [
                 .. from card in NetworkInterface.GetAllNetworkInterfaces()
                    where card.OperationalStatus != OperationalStatus.Down
-                   from own in card.GetIPProperties().UnicastAddresses
-                   select own.Address,
+                   from address in addressesOf(card.GetIPProperties())
+                   select address,
             ];
         }
         catch (NetworkInformationException)

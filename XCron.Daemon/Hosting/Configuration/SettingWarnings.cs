@@ -22,7 +22,7 @@ internal static class SettingWarnings
 
         if (options.Get(Settings.SharedSecretFile) is [_, ..] file && options.SharedSecrets.Count == 0)
             logger.SecretFileIsEmpty(file);
-        LogOpenPorts(options, logger);
+        LogKeylessAccess(options, logger);
 
         // A container may have the rules of another zone mounted over its file of UTC.
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
@@ -36,16 +36,6 @@ internal static class SettingWarnings
             if (options.Get(key) is { Ticks: > 0 } kept && kept < HistoryOptions.ShortestMeant)
                 logger.RetentionIsShort(key.Label, kept.TotalSeconds);
         }
-    }
-
-    /// <summary>
-    /// Warns of an open peer_port on a node that others have joined. Its own settings name no peers, so
-    /// <see cref="Log"/> took it for a single node. Only the members in the Raft log show that it is not.
-    /// </summary>
-    public static void LogForMembers(XCronOptions options, int members, ILogger logger)
-    {
-        if (members > 1 && !options.IsPeerPortGuarded && IsSafeSingleNode(options))
-            logger.PeersAreOpen(options.Get(Settings.PeerPort), options.Get(Settings.Bind));
     }
 
     /// <summary>A line for each warning. It looks up no name, so it compares bind only with an IP address.</summary>
@@ -69,26 +59,16 @@ internal static class SettingWarnings
         return lines.Text.ToString();
     }
 
-    private static void LogOpenPorts(XCronOptions options, ILogger logger)
+    private static void LogKeylessAccess(XCronOptions options, ILogger logger)
     {
-        var bind = options.Get(Settings.Bind);
-        var clients = options.Get(Settings.Open) ? "everyone" : "every client in a private network";
-        if (!options.IsApiGuarded && options.ListensOnLoopback)
-            logger.ApiIsOpen("clients on this machine");
-        else if (!options.IsApiGuarded)
-            logger.ApiIsExposed(options.Get(Settings.HttpPort), bind, clients);
+        if (options.IsApiGuarded)
+            return;
 
-        if (!options.IsPeerPortGuarded && !IsSafeSingleNode(options))
-            logger.PeersAreOpen(options.Get(Settings.PeerPort), bind);
+        if (options.Get(Settings.Open) && !options.ListensOnLoopback)
+            logger.ApiIsExposed(options.Get(Settings.HttpPort), options.Get(Settings.Bind));
+        else
+            logger.ApiIsOpen(string.Concat(options.TrustedNetworks.Select(static network => $", {network}")));
     }
-
-    /// <summary>
-    /// Whether the settings describe a single node that needs no shared secret and no TLS. Such a node listens on the
-    /// loopback, or its API keys lock peer_port. A cluster needs one of the two even on the loopback, because a tunnel
-    /// or a proxy may lead to the port.
-    /// </summary>
-    private static bool IsSafeSingleNode(XCronOptions options) =>
-        !options.IsMeantForMany && (options.ListensOnLoopback || options.IsPeerPortLocked);
 
     private sealed class WarningLines : ILogger
     {

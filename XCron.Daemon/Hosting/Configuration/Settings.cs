@@ -130,8 +130,9 @@ internal static class Settings
     public static readonly TypedKey<IReadOnlyList<string>> SharedSecret = Add(
         "peer.shared_secret", [], ValueKinds.Passwords(),
         "A password that all nodes of the cluster share. To replace it, first give all nodes a list of the old and the "
-        + "new one, and then only the new one. Empty: no password is needed. Keep it in a file that only xcron can "
-        + "read, or in the environment (XCRON_PEER__SHARED_SECRET).",
+        + "new one, and then only the new one. Keep it in a file that only xcron can read, or in the environment "
+        + "(XCRON_PEER__SHARED_SECRET). Empty: nodes know each other by their addresses, and an admin adds a new one "
+        + "with xcron node add.",
         isSecret: true, isReloadable: true);
 
     public static readonly TypedKey<string> SharedSecretFile = Add("peer.shared_secret_file", "", FilePath(),
@@ -294,7 +295,8 @@ internal static class Settings
         + "creates a key and its hash. Clients send the key as \"Authorization: Bearer KEY\" or \"X-Api-Key: KEY\". "
         + "A key that ends with a prefix, such as \"write:pay:sha256:HASH:pay/\", sees and changes only the tasks, "
         + "queues and sets whose names begin with it. "
-        + "Empty, and no [auth.oidc]: no key is needed, and only private networks can use the API.",
+        + "Empty, and no [auth.oidc]: no key is needed, and only this machine, the machines of its cluster and "
+        + "trusted_networks can use the API.",
         isSecret: true, isReloadable: true);
 
     public static readonly TypedKey<string> LocalKeyFile = Add("auth.local_key_file", "", FilePath(),
@@ -302,8 +304,15 @@ internal static class Settings
         + "same file in XCRON_API_KEY_FILE. Only this node accepts the key, and only its user can read the file. "
         + "Empty: no such key.");
 
+    public static readonly TypedKey<IReadOnlyList<TrustedNetwork>> TrustedNetworks = Add(
+        "auth.trusted_networks", [], ValueKinds.TrustedNetworks(),
+        "Addresses that get in without a credential, besides this machine and the machines of its cluster, such as "
+        + "[\"10.1.0.0/16\"]. They have all rights on http_port if there are no API keys, and on peer_port if there is "
+        + "no shared_secret and no TLS. \"gateway\" means the gateway of this machine. Use it in a container whose "
+        + "port is published only on the loopback of its host.");
+
     public static readonly TypedKey<bool> Open = Add("auth.open", false, ValueKinds.Flag(),
-        "Whether public addresses can use the API if there are no API keys. Everybody who reaches the API then has all "
+        "Whether every address can use the API if there are no API keys. Everybody who reaches the API then has all "
         + "rights.");
 
     public static readonly TypedKey<IReadOnlyList<HostPattern>> AllowedHosts = Add(

@@ -162,6 +162,12 @@ internal static partial class ValueKinds
             TryReadNetwork,
             network => Quote(network.ToString()));
 
+    public static ValueKind<IReadOnlyList<TrustedNetwork>> TrustedNetworks() =>
+        ListOf<TrustedNetwork>(
+            $"an IP address, a network such as \"10.0.0.0/8\", or \"{TrustedNetwork.Gateway}\"",
+            TryReadTrustedNetwork,
+            static network => Quote(network.ToString()));
+
     public static ValueKind<IReadOnlyList<SigningSecret>> SigningSecrets() =>
         ListOf<SigningSecret>(
             SigningSecret.Expectation, TryReadSecret, static secret => Quote(secret.ToString()), MaxSigningSecrets);
@@ -282,6 +288,13 @@ internal static partial class ValueKinds
         var isHost = HostPort.TryParse(text, out var hostPort);
         host = isHost ? hostPort.ToString() : text;
         return isHost;
+    }
+
+    private static bool TryReadTrustedNetwork(string text, out TrustedNetwork trusted)
+    {
+        var isNetwork = TryReadNetwork(text, out var network);
+        trusted = new TrustedNetwork(isNetwork ? network : null);
+        return isNetwork || text.Equals(TrustedNetwork.Gateway, StringComparison.OrdinalIgnoreCase);
     }
 
     private static bool TryReadNetwork(string text, out IPNetwork network)

@@ -37,6 +37,9 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>The addresses that this machine had at the start.</summary>
     public IReadOnlyList<IPAddress> MachineAddresses { get; init; } = [];
 
+    /// <summary>[auth] trusted_networks, with the addresses of the gateways in place of that word.</summary>
+    public IReadOnlyList<IPNetwork> TrustedNetworks { get; init; } = [];
+
     /// <summary>Each [[callback.credentials]]. Loading has checked their files.</summary>
     public IReadOnlyList<ServiceCredentials> Credentials { get; init; } = [];
 
@@ -58,10 +61,7 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether other nodes must authenticate on peer_port.</summary>
     public bool IsPeerPortGuarded => SharedSecrets.Count > 0 || Tls.Peer is not null;
 
-    /// <summary>
-    /// Whether peer_port has no shared secret and no TLS, so that <c>PeerPortLock</c> protects it in their place,
-    /// because the API has keys or a sign-in. That closes the port only while this node is the only member.
-    /// </summary>
+    /// <summary>Whether the API needs a credential, and peer_port has only the addresses of its callers.</summary>
     public bool IsPeerPortLocked => IsApiGuarded && !IsPeerPortGuarded;
 
     /// <summary>Whether only this machine can connect to the ports.</summary>

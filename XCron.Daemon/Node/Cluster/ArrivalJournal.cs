@@ -72,12 +72,7 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
             _ when arrival.Replaced != NodeId.None => $"replaced node {arrival.Replaced}",
             _ => "joined",
         };
-        return arrival.Reason switch
-        {
-            AdmissionReason.SameKey => $"{change}; it has the same api_keys",
-            AdmissionReason.KnownAddress => $"{change}; it answers at a known address",
-            _ => change,
-        };
+        return arrival.Reason == AdmissionReason.KnownAddress ? $"{change}; it answers at a known address" : change;
     }
 
     /// <summary>An earlier attempt may have worked although its outcome was unknown, so check first.</summary>

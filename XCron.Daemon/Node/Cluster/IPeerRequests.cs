@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Cluster;
 /// </summary>
 internal interface IPeerRequests
 {
-    /// <summary>See <see cref="PeerPortLock.IsClosed"/>. A closed port answers only requests for the status.</summary>
+    /// <summary>See <see cref="AddressTrust.IsPeerPortClosed"/>. A closed port answers only for the status.</summary>
     bool IsPortClosed { get; }
 
     StatusReply ReadStatus(StatusRequest request);

@@ -1,3 +1,4 @@
+using System.Net;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;
@@ -22,7 +23,7 @@ internal enum Protection : byte
 /// send unsigned callbacks.
 /// </summary>
 internal sealed class MemberRules(
-    IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer, PeerPortLock portLock, ArrivalJournal arrivals)
+    IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer, AddressTrust trust, ArrivalJournal arrivals)
     : ClusterRules
 {
     private static readonly (string Name, Protection Flag)[] Settings =
@@ -45,13 +46,15 @@ internal sealed class MemberRules(
 
     public override bool IsEmpty => tasks.IsEmpty;
 
-    public override bool IsLocked => portLock.IsLocked;
-
-    public override ReadOnlyMemory<byte> AdmissionKey => portLock.Key;
+    public override bool IsLocked => trust.IsPeerPortLocked;
 
     /// <summary>Null for a node that is down, or older than 0.5.</summary>
     public static Protection? ProtectionOf(NodeDescription? node) =>
         node is { Details.Length: > 0 } ? (Protection)node.Details.Span[0] : null;
+
+    public override bool Trusts(IPAddress address) => trust.IsInTrustedNetwork(address);
+
+    public override void Judged(IPAddress address, bool isTrusted) => trust.Note(address, isTrusted);
 
     public override void Arrived(MemberArrival arrival) => arrivals.Add(arrival);
 

@@ -70,19 +70,17 @@ internal static partial class DaemonTrace
     public static partial void LeadershipHandedOver(this ILogger logger, TransferOutcome outcome);
 
     [LoggerMessage(116, LogLevel.Information,
-        "No [auth] api_keys are configured, so {Who} can use the API with all rights")]
-    public static partial void ApiIsOpen(this ILogger logger, string who);
-
-    [LoggerMessage(117, LogLevel.Warning,
-        "Neither [peer] shared_secret nor [tls] peer_cert is configured, so everyone who can reach peer_port {Port} on "
-        + "{Bind} can act as a node of the cluster. Set one of them. "
-        + "For a single node, bind = \"127.0.0.1\" is enough")]
-    public static partial void PeersAreOpen(this ILogger logger, int port, System.Net.IPAddress bind);
+        "No [auth] api_keys are configured, so only these can use the API: this machine, its cluster{Networks}")]
+    public static partial void ApiIsOpen(this ILogger logger, string networks);
 
     [LoggerMessage(119, LogLevel.Warning,
-        "No [auth] api_keys are configured, so http_port {Port} on {Bind} gives all rights to {Who}. Add a key "
-        + "(xcron --hash-key), or set bind = \"127.0.0.1\"")]
-    public static partial void ApiIsExposed(this ILogger logger, int port, System.Net.IPAddress bind, string who);
+        "[auth] open is set and no api_keys are configured, so http_port {Port} on {Bind} gives all rights to "
+        + "everyone. Add a key (xcron --hash-key), or use [auth] trusted_networks")]
+    public static partial void ApiIsExposed(this ILogger logger, int port, System.Net.IPAddress bind);
+
+    [LoggerMessage(540, LogLevel.Warning,
+        "Refused a call of {Path} from {Address}, which is not in [auth] trusted_networks")]
+    public static partial void AddressRefused(this ILogger logger, string path, System.Net.IPAddress address);
 
     [LoggerMessage(532, LogLevel.Warning,
         "[peer] shared_secret_file {Path} is empty, so this node has no shared secret. Write the secret into it")]

@@ -19,12 +19,33 @@ internal static class NodeRefusals
 
     public static Wording TokenRefused(object? why) => new("the token is refused, because {0}", "令牌被拒绝：{0}", why);
 
-    public static Wording PublicAddress(object? address) => new(
-        "this request comes from the public address {0}, and without API keys only private networks may use the "
-        + "API; configure [auth] api_keys, or set [auth] open = true to give everybody all rights",
-        "请求来自公网地址 {0}，而未配置密钥时只允许内网访问。请配置 [auth] api_keys，"
-        + "或设置 [auth] open = true 向所有人开放全部权限",
+    public static Wording AddressNotTrusted(object? address) => new(
+        "this request comes from {0}, and without API keys a node serves only its own machine and its cluster. "
+        + "Configure [auth] api_keys, or add the address to [auth] trusted_networks. For the host of a container, add "
+        + "\"gateway\"",
+        "请求来自 {0}，而未配置密钥时，节点只为本机和所在集群提供服务。请配置 [auth] api_keys，"
+        + "或把该地址加入 [auth] trusted_networks。如果是容器的宿主机，请加入 \"gateway\"",
         address);
+
+    public static readonly Wording ForwardedForUnknown = new(
+        "a proxy has forwarded this request, and its headers do not say clearly for which address. Configure [auth] "
+        + "api_keys, or let the proxy send X-Forwarded-For, and add its clients to [auth] trusted_networks",
+        "该请求由代理转发，但请求头没有明确说明它来自哪个地址。请配置 [auth] api_keys，"
+        + "或让代理发送 X-Forwarded-For，并把客户端加入 [auth] trusted_networks");
+
+    public static readonly Wording CallbackWithoutKey = new(
+        "this request is a callback of xcron, and the API serves one only with a key. Configure [auth] api_keys, and "
+        + "give the task a key in the header X-Api-Key",
+        "该请求是 xcron 的回调，API 只接受带密钥的回调。请配置 [auth] api_keys，并在任务的请求头 X-Api-Key 中提供密钥");
+
+    public static readonly Wording KeysMissing = new(
+        "this node has no API keys although other members do, so it serves only its loopback. Copy [auth] from the "
+        + "configuration of another node",
+        "本节点没有 API 密钥，而其他成员有，因此它只为回环地址提供服务。请从其他节点的配置中复制 [auth]");
+
+    public static readonly Wording KeysNotCompared = new(
+        "this node is starting, and does not know yet whether the other members have API keys. Nothing was written",
+        "本节点正在启动，尚不知道其他成员是否有 API 密钥。没有写入任何内容");
 
     public static readonly Wording NotJwt = new("it is not a signed JWT", "它不是已签名的 JWT");
 

@@ -206,6 +206,9 @@ internal sealed class StatusOperation(
             var oddSettings = string.Join(", ", member.OddSettings);
             if (oddSettings.Length > 0)
                 yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = oddSettings };
+            var refused = string.Join(", ", member.RefusedAddresses);
+            if (refused.Length > 0)
+                yield return new() { Kind = FindingKinds.AddressesRefused, Name = member.Host, Detail = refused };
             if (member.HistoryTrouble is { } trouble)
                 yield return trouble;
             if (member.IsDrained)
