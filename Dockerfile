@@ -1,6 +1,6 @@
 # One node of xcron. The image has the native binary, CA certificates, time zones and OpenSSL, but no shell.
 #   docker build -t xcron .
-#   docker run -p 127.0.0.1:8000:8000 -v xcron:/var/lib/xcron xcron
+#   docker run -p 127.0.0.1:8000:8000 -e XCRON_AUTH__TRUSTED_NETWORKS=gateway -v xcron:/var/lib/xcron xcron
 #   docker exec CONTAINER xcron status
 FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
 RUN apt-get update && apt-get install -y --no-install-recommends clang llvm libsqlite3-dev \

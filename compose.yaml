@@ -15,6 +15,8 @@ x-node: &node
     start_period: 1m
   environment: &environment
     XCRON_PEER__PEER_HOSTS: xcron1:8899,xcron2:8899,xcron3:8899
+    # Calls from your machine come from the gateway. Before you publish a port beyond 127.0.0.1, use API keys instead.
+    XCRON_AUTH__TRUSTED_NETWORKS: gateway
 
 services:
   xcron1:

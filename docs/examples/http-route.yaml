@@ -1,3 +1,4 @@
+# Gateways add X-Forwarded-For by themselves. A node without keys judges the client by it.
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata:
