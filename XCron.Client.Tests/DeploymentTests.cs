@@ -118,6 +118,38 @@ internal sealed class DeploymentTests
     }
 
     [Test]
+    public async Task A_rollback_is_repaired_if_the_other_address_now_reaches_this_version()
+    {
+        await using var gateway = new Balancer();
+        await using var first = Version("alias", "/a", url: null);
+        await using var second = Version("alias", "/b", gateway.Url);
+        await gateway.StartAsync(second);
+        await first.StartAsync(HealthStatus.Healthy, "declared");
+        await second.StartAsync(HealthStatus.Healthy, "declared");
+        await first.UntilAsync(HealthStatus.Degraded, "");
+
+        gateway.Instances = [first];
+
+        await first.UntilAsync(HealthStatus.Healthy, "declared");
+        Assert.That((await first.Client.QueryAsync("alias"))!.Url, Is.EqualTo($"{first.Url}/jobs/a"));
+    }
+
+    [Test]
+    public async Task A_proxy_that_renames_the_path_is_named_by_the_check()
+    {
+        await using var shop = Version("renaming", "/a", url: null);
+        shop.Application.Use(static (context, next) =>
+        {
+            context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = $"/inner{context.Request.Path}";
+            return next(context);
+        });
+
+        await shop.StartAsync(HealthStatus.Degraded, "was refused: X-Xcron-Signature does not match");
+
+        Assert.That(shop.Log.Warnings, Has.Some.Contains("XCron:CallbackUrl"));
+    }
+
+    [Test]
     public async Task Two_versions_under_one_host_do_not_fight_over_a_rename()
     {
         await using var gateway = new Balancer();
@@ -197,7 +229,7 @@ internal sealed class DeploymentTests
     [Test]
     public async Task A_former_route_and_a_former_name_reach_the_job_and_need_a_signature()
     {
-        await using var shop = new Shop(_server, "former", static options => options.RequireFullSignature = true);
+        await using var shop = new Shop(_server, "former");
         shop.Jobs.MapPost("/new", shop.Receive).AsJob("former/new", options: new() { RenamedFrom = "former/old" });
         shop.Application.MapFormerJobRoute("/tasks/old", "former/new");
         await shop.StartAsync(HealthStatus.Healthy, "declared");

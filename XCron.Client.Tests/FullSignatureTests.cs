@@ -15,7 +15,7 @@ internal sealed class FullSignatureTests
         .Select(static one => new TestCaseData(one).SetArgDisplayNames($"{one.GetProperty("name")}"));
 
     [TestCaseSource(nameof(Requests))]
-    public async Task A_replayed_callback_is_refused_only_with_the_option(JsonElement vector)
+    public async Task A_replayed_callback_has_only_the_standard_signature_right(JsonElement vector)
     {
         var full = new FullSignature(vector.TryGetProperty("callback_url", out var url) ? $"{url}" : null);
 

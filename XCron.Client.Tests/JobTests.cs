@@ -345,7 +345,7 @@ internal sealed class JobTests
         await using var server = NewServer(Path.Combine(_server.Directory, release));
         server.Program = program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
         server.Start();
-        await using var shop = new Shop(server, "old");
+        await using var shop = new Shop(server, "old", static options => options.RequireFullSignature = false);
         shop.Jobs.MapPost("/a", shop.Receive).AsJob("cron", Yearly);
         shop.Jobs.MapPost("/b", shop.Receive).AsJob("manual");
 

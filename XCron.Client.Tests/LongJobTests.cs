@@ -297,7 +297,14 @@ internal sealed class LongJobTests
         client.DefaultRequestHeaders.Add("X-Xcron-Attempt", attempt);
         client.DefaultRequestHeaders.Add("X-Xcron-Heartbeat", "1");
         client.DefaultRequestHeaders.Add("X-Xcron-Report-Token", token);
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"{_application.Urls.Single()}/jobs/icbc");
+        var url = new Uri($"{_application.Urls.Single()}/jobs/icbc");
+        var head = new FullSignature(null).HeadsOf(
+            "POST", url.Authority, url.PathAndQuery,
+            client.DefaultRequestHeaders.ToDictionary(static one => one.Key, static one => one.Value.Single())).First();
+        client.DefaultRequestHeaders.Add(
+            FullSignature.Header,
+            new CallbackSignature([secret], TimeProvider.System).Sign([.. head, .. Encoding.UTF8.GetBytes(Body)]));
+        using var request = new HttpRequestMessage(HttpMethod.Post, url);
         request.Content = body;
         using var response = await client.SendAsync(request, until);
         return response.StatusCode;

@@ -76,7 +76,8 @@ internal sealed class TestingTests : IDisposable
             return count == 0 ? XCronOutcome.Done : Results.Ok(Enumerable.Range(0, count).ToArray());
         }).AsLongJob();
         jobs.MapPost("/pay", static (Order order) => order.Id).AsJob("pay", options: new() { MaxAttempts = 7 });
-        jobs.MapPost("/book", static (XCronRun run) => run.IsTest ? "tested" : "booked").AsLongJob();
+        jobs.MapPost("/book", static (XCronRun run) => run.IsTest ? "tested" : "booked").AsLongJob().AcceptTests();
+        jobs.MapGroup("/tried").AcceptTests().MapPost("/a", static (XCronRun run) => $"{run.IsTest}");
         await _application.StartAsync();
         _http = new HttpClient { BaseAddress = new Uri(_application.Urls.Single()) };
     }
@@ -110,6 +111,15 @@ internal sealed class TestingTests : IDisposable
 
         Assert.That(result, Is.EqualTo(new XCronCallResult(IsOk: true, MayRetry: false, message)));
         Assert.That(_log.Warnings, Has.None.Contain("JobTimeout"));
+    }
+
+    [TestCase("/jobs/tried/a", "True")]
+    [TestCase("/jobs/fail", XCronCallbacks.TestAnswer)]
+    public async Task A_test_reaches_only_a_group_that_accepts_tests(string path, string message)
+    {
+        var result = await Caller.CallAsync(_http, XCronTask.After("a", Hour, path), new() { IsTest = true });
+
+        Assert.That(result, Is.EqualTo(new XCronCallResult(IsOk: true, MayRetry: false, message)));
     }
 
     [Test]

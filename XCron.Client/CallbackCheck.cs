@@ -99,7 +99,7 @@ internal sealed class CallbackCheck
         {
             var answer = await SendAsync(url + path, task, stop);
             var isGone = answer.Status is 0 or (>= 502 and <= 504) || (isCertain && answer.Status == 404);
-            if (!answer.IsOwn && !isGone)
+            if (!answer.IsOwn && !isGone && !answer.IsMisaddressed)
                 return true;
         }
 
@@ -122,12 +122,17 @@ internal sealed class CallbackCheck
         .Where(prefix => task.Path.StartsWith($"{prefix}/", StringComparison.Ordinal) || task.Path == prefix)
         .MaxBy(static prefix => prefix.Length);
 
+    private static bool IsMisaddressed(JsonElement test) =>
+        test.Count("http_status") == StatusCodes.Status401Unauthorized
+        && test.Text("answer")?.StartsWith(FullSignature.Header, StringComparison.Ordinal) == true;
+
     private static string CauseOf(JsonElement test) => (test.Count("http_status"), test.Text("answer")) switch
     {
         (0, _) => $"got no response ({test.Text("error")}). The servers must be able to reach XCron:CallbackUrl.",
         (401, { } answer) when answer.StartsWith("webhook-", StringComparison.Ordinal) =>
             $"was refused: {answer}. The servers need the same secret in [callback] signing_secrets, and a "
                 + "right clock.",
+        (401, { } answer) when IsMisaddressed(test) => $"was refused: {answer}.",
         (401 or 403 or (>= 300 and < 400) or (>= 200 and < 300), _) =>
             $"was answered by something else (HTTP {test.Count("http_status")}), such as a login, a redirect or "
                 + "another application. Let this path pass your middleware, and check XCron:CallbackUrl.",
@@ -161,7 +166,7 @@ internal sealed class CallbackCheck
         var cause = isOfSet
             ? "has reached another version of this application. In a deployment, that ends by itself."
             : CauseOf(test);
-        return new Answer(isOwn, isOfSet, status, $"A test callback to {url} {cause}");
+        return new Answer(isOwn, isOfSet, IsMisaddressed(test), status, $"A test callback to {url} {cause}");
     }
 
     /// <summary>With the name and the headers of a task, it has that task's credentials.</summary>
@@ -193,7 +198,8 @@ internal sealed class CallbackCheck
     /// <summary>Who has answered a test callback.</summary>
     /// <param name="IsOwn">This instance, or one with the same declaration.</param>
     /// <param name="IsOfSet">Any version of this application.</param>
+    /// <param name="IsMisaddressed">An instance with another callback URL, which refuses all that is sent here.</param>
     /// <param name="Status">The HTTP status, or 0 without a response.</param>
     /// <param name="Text">Tells people what happened, unless the answer is our own.</param>
-    public sealed record Answer(bool IsOwn, bool IsOfSet, long Status, string Text);
+    public sealed record Answer(bool IsOwn, bool IsOfSet, bool IsMisaddressed, long Status, string Text);
 }

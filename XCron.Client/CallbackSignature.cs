@@ -57,9 +57,9 @@ internal sealed class CallbackSignature(string[] secrets, TimeProvider time, Ful
         if (full is not null && !full.HeadsOf(request).Any(head => IsSigned([.. head, .. body], given)))
         {
             return given is [""]
-                ? $"{FullSignature.Header} is missing; XCron:RequireFullSignature needs xcron 0.6"
-                : $"{FullSignature.Header} does not match: the request was changed, or was not sent to this path of "
-                    + "XCron:CallbackUrl";
+                ? $"{FullSignature.Header} is missing, and XCron:RequireFullSignature is true. A proxy must pass on "
+                    + "all X-Xcron-* headers, and the servers must run 0.6 or later"
+                : full.Mismatch;
         }
 
         return null;

@@ -18,6 +18,12 @@ internal sealed class FullSignature(string? callbackUrl)
 
     private readonly Uri? _application = callbackUrl is null ? null : new Uri(callbackUrl);
 
+    /// <summary>The refusal of a request whose signature is that of none of its heads.</summary>
+    public string Mismatch => $"{Header} does not match: the request was changed, or " + (_application is null
+        ? "a proxy has changed its host or path. Behind a proxy, set XCron:CallbackUrl to the URL that xcron calls"
+        : $"the URL of its task does not begin with XCron:CallbackUrl ({HostOf(_application)}"
+            + $"{_application.AbsolutePath.TrimEnd('/')}). A proxy may change only that part of the URL");
+
     /// <summary>The heads that xcron may have signed. A proxy may have removed the path of the callback URL.</summary>
     public IEnumerable<byte[]> HeadsOf(HttpRequest request)
     {

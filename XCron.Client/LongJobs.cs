@@ -1,6 +1,5 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -44,9 +43,7 @@ internal sealed class LongJobs(
             return handler(context);
         if (headers["X-Xcron-Report-Token"].ToString() is not { Length: > 0 } token)
         {
-            // A test callback has no task, and so never has a token.
-            if (!context.Features.GetRequiredFeature<XCronRun>().IsTest)
-                log.NoToken(context.GetEndpoint()?.DisplayName);
+            log.NoToken(context.GetEndpoint()?.DisplayName);
             return handler(context);
         }
 

@@ -19,6 +19,7 @@ internal sealed record Objection(string Text);
 internal sealed class PendingChanges(
     OutboxRelays relays, JobCatalog jobs, IOptions<XCronOptions> options, TimeProvider time) : IStartupFilter
 {
+    // It only spares the database. The endpoint checks the full signature, when the path base is known.
     private readonly CallbackSignature? _signature =
         options.Value.Enabled ? new(options.Value.SigningSecrets, time) : null;
 
@@ -30,8 +31,7 @@ internal sealed class PendingChanges(
         // The task of a job is declared and not scheduled, and a test callback only borrows the name of a task.
         var request = context.Request;
         var name = request.Headers["X-Xcron-Task-Name"].ToString();
-        var mayBeChanged = XCronTask.IsName(name) && !jobs.Has(name)
-            && request.Path.Value?.EndsWith(CallbackCheck.Path, StringComparison.Ordinal) != true;
+        var mayBeChanged = XCronTask.IsName(name) && !jobs.Has(name) && request.Headers[XCronRun.TestHeader] != "true";
         if (mayBeChanged && _signature is not null && await _signature.FindFaultAsync(request) is null)
         {
             var scheduledMs = OutboxRow.TimeOf(request.Headers["X-Xcron-Scheduled-Time"]) ?? 0;

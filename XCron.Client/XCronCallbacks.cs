@@ -12,13 +12,16 @@ namespace XCron.Client;
 /// <summary>Receives the callbacks of xcron.</summary>
 public static class XCronCallbacks
 {
+    internal const string TestAnswer = "The signature is valid. The job did not run, because this is a test.";
+
     /// <summary>Returns why a request is refused, or null.</summary>
     private delegate Task<string?> Guard(HttpRequest request);
 
     /// <summary>
     /// Maps a group of endpoints that only xcron can call. Requests without a valid signature, or with one that is
     /// older than 5 minutes, get 401 and do not reach your handlers. Add handlers to the group with <c>MapPost</c>.
-    /// They can take an <see cref="XCronRun"/> and return an <see cref="XCronOutcome"/>.
+    /// They can take an <see cref="XCronRun"/> and return an <see cref="XCronOutcome"/>. A test callback gets 200 and
+    /// reaches no handler, unless that has <see cref="AcceptTests"/>.
     /// </summary>
     /// <param name="endpoints">The application.</param>
     /// <param name="prefix">The beginning of all paths in the group, such as <c>/jobs</c>.</param>
@@ -46,7 +49,7 @@ public static class XCronCallbacks
 
         // A group of its own keeps it from the filters and jobs that the application adds to all its handlers.
         MapSigned(endpoints, prefix, signature).MapPost(CallbackCheck.Path, CallbackCheck.AnswerAsync)
-            .WithOrder(order).ExcludeFromDescription();
+            .AcceptTests().WithOrder(order).ExcludeFromDescription();
         return MapSigned(endpoints, prefix, signature);
     }
 
@@ -112,6 +115,15 @@ public static class XCronCallbacks
     }
 
     /// <summary>
+    /// Lets test callbacks reach a handler of a <see cref="MapXCron"/> group. The handler must then check
+    /// <see cref="XCronRun.IsTest"/> to leave out its work. A long job runs a test within the request.
+    /// </summary>
+    /// <param name="builder">A handler, or a group of them.</param>
+    public static TBuilder AcceptTests<TBuilder>(this TBuilder builder)
+        where TBuilder : IEndpointConventionBuilder =>
+        builder.WithMetadata(new AcceptTestsMetadata());
+
+    /// <summary>
     /// Lets a job serve its former route too. One-time tasks keep the URL that they were scheduled with, so leave this
     /// in until the last of them has run.
     /// </summary>
@@ -159,6 +171,16 @@ public static class XCronCallbacks
             return;
         }
 
+        var run = XCronRun.Of(context.Request.Headers);
+        var metadata = context.GetEndpoint()?.Metadata;
+        if (run.IsTest && metadata?.GetMetadata<AcceptTestsMetadata>() is null)
+        {
+            context.Response.Headers[XCronRun.TestHeader] = "skipped";
+            context.Response.ContentType = "text/plain; charset=utf-8";
+            await context.Response.WriteAsync(TestAnswer, context.RequestAborted);
+            return;
+        }
+
         if (context.Features.Get<Objection>() is { } objection)
         {
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
@@ -166,9 +188,8 @@ public static class XCronCallbacks
             return;
         }
 
-        var run = XCronRun.Of(context.Request.Headers);
         context.Features.Set(run);
-        if (context.GetEndpoint()?.Metadata.GetMetadata<LongJobMetadata>() is not null)
+        if (!run.IsTest && metadata?.GetMetadata<LongJobMetadata>() is not null)
         {
             await context.RequestServices.GetRequiredService<LongJobs>().ReceiveAsync(context, handler);
             return;
@@ -181,6 +202,8 @@ public static class XCronCallbacks
     private sealed class SignedMetadata;
 
     private sealed class LongJobMetadata;
+
+    private sealed class AcceptTestsMetadata;
 }
 
 /// <summary>
@@ -188,6 +211,8 @@ public static class XCronCallbacks
 /// </summary>
 public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
 {
+    internal const string TestHeader = "X-Xcron-Test";
+
     private static readonly Func<ILogger, string, string, IDisposable?> Scope =
         LoggerMessage.DefineScope<string, string>("Run {XCronRunId} of {XCronTask}");
 
@@ -212,8 +237,8 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
     public string? AfterRunId { get; init; }
 
     /// <summary>
-    /// Whether somebody is trying the handler with a test callback. The handler is called all the same, so it must
-    /// check this to leave out its work. The signature covers it only with <c>XCron:RequireFullSignature</c>.
+    /// Whether somebody is trying the handler with a test callback. Only a handler with
+    /// <see cref="XCronCallbacks.AcceptTests"/> gets one.
     /// </summary>
     public bool IsTest { get; init; }
 
@@ -265,7 +290,7 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
             ScheduledTime = DateTimeOffset.UnixEpoch.AddMilliseconds(Math.Round(scheduled * 1000)),
             TaskName = headers["X-Xcron-Task-Name"].ToString(),
             AfterRunId = headers["X-Xcron-After-Run-Id"],
-            IsTest = headers["X-Xcron-Test"] == "true",
+            IsTest = headers[TestHeader] == "true",
         };
     }
 }

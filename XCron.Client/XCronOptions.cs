@@ -27,11 +27,10 @@ public sealed class XCronOptions
     public string[] SigningSecrets { get; set; } = [];
 
     /// <summary>
-    /// Also checks <c>X-Xcron-Signature</c>, so that a callback cannot be replayed to another job or with another
-    /// scheduled time. The task's URL must then begin with <see cref="CallbackUrl"/>, if that is set. It needs xcron
-    /// 0.6 on all servers.
+    /// Checks <c>X-Xcron-Signature</c>, so that a callback cannot be replayed to another job or with another scheduled
+    /// time. The task's URL must begin with <see cref="CallbackUrl"/>, if that is set. The default is true.
     /// </summary>
-    public bool RequireFullSignature { get; set; }
+    public bool RequireFullSignature { get; set; } = true;
 
     /// <summary>An API key with the role <c>write</c>, if the servers require one.</summary>
     public string? ApiKey { get; set; }

@@ -111,7 +111,7 @@ public sealed class XCronCaller : IReportTarget
             ["X-Xcron-Scheduled-Time"] = ApiValues.TextOf(run.ScheduledTime ?? task.Time ?? now),
             ["X-Xcron-Attempt"] = $"{run.Attempt}",
             ["X-Xcron-After-Run-Id"] = run.AfterRunId,
-            ["X-Xcron-Test"] = run.IsTest ? "true" : null,
+            [XCronRun.TestHeader] = run.IsTest ? "true" : null,
             ["X-Xcron-Report-Token"] = HasToken(task, run) ? token : null,
 
             // The shortest one, so that a stop arrives soon.
@@ -160,7 +160,7 @@ public sealed record XCronTestRun
     /// <summary>For a follower: the id of the run that it follows.</summary>
     public string? AfterRunId { get; init; }
 
-    /// <summary>Sends a test callback, which sets <see cref="XCronRun.IsTest"/> and has no report token.</summary>
+    /// <summary>Sends a test callback. A handler gets it only with <see cref="XCronCallbacks.AcceptTests"/>.</summary>
     public bool IsTest { get; init; }
 
     /// <summary>In place of the task's body, as in <see cref="IXCronClient.RunWithBodyAsync"/>.</summary>
