@@ -62,9 +62,6 @@ public class Settlement {
 
     // A retry books what is left. If two workers meet, the primary key stops the second one.
     String book(XCronRun run, String kind, String period, String amount) {
-        if (run.isTest()) {
-            return "a test books nothing";
-        }
         var batches = db.query("SELECT merchant, " + amount + " AND merchant NOT IN (SELECT merchant FROM ledger"
             + " WHERE kind = ? AND period = ?) GROUP BY merchant",
             (row, number) -> Map.entry(row.getLong(1), row.getLong(2)), period, kind, period);

@@ -51,10 +51,14 @@ final class CallbackCheck {
         own = set.tasks.stream().filter(task -> task.getPath().startsWith("/")).collect(Collectors.toList());
     }
 
+    /** Whether a declaration asks at the path that the application has named for that. The target can be null. */
+    static boolean isCheck(String target, XCronRun run) {
+        return questionOf(run).matches() && OPEN.stream().anyMatch(check -> target == null || check.isAt(target));
+    }
+
     /** Completes the application's answer to a test callback. Returns nothing for any other callback. */
     static Optional<XCronResponse> answer(XCronOptions receiver, XCronRun run, XCronOutcome outcome) {
-        byte[] body = run.getBody();
-        Matcher asked = ASKED.matcher(body.length > MAX_QUESTION_BYTES ? "" : new String(body, StandardCharsets.UTF_8));
+        Matcher asked = questionOf(run);
         if (!outcome.isOk() || !asked.matches()) {
             return Optional.empty();
         }
@@ -118,8 +122,20 @@ final class CallbackCheck {
         bases.remove(options.callbackUrl);
         return bases.entrySet().stream().limit(MAX_OTHER_ADDRESSES).anyMatch(base -> {
             Answer answer = sendTo(base.getKey() + set.checkPath);
-            return !answer.isOwn && !answer.isNobody && !(base.getValue() && answer.isNotFound);
+            boolean isGone = answer.isNobody || base.getValue() && answer.isNotFound;
+            return !answer.isOwn && !isGone && !answer.isMisaddressed;
         });
+    }
+
+    private static Matcher questionOf(XCronRun run) {
+        byte[] body = run.getBody();
+        return ASKED.matcher(body.length > MAX_QUESTION_BYTES ? "" : new String(body, StandardCharsets.UTF_8));
+    }
+
+    /** A proxy may have removed the path of the callback URL. */
+    private boolean isAt(String target) {
+        return target.equals(set.checkPath) || options.callbackUrl != null
+            && (options.callbackUrl + set.checkPath).equals(originOf(options.callbackUrl) + target);
     }
 
     private static boolean isIn(List<XCronTask> tasks, XCronStoredTask stored) {
@@ -182,6 +198,10 @@ final class CallbackCheck {
         return answer.startsWith("this instance has no @XCronJob");
     }
 
+    private static boolean isMisaddressed(int status, String answer) {
+        return status == HttpURLConnection.HTTP_UNAUTHORIZED && answer.startsWith(FullSignature.HEADER);
+    }
+
     private static String causeOf(int status, String answer, String error) {
         if (status == 0) {
             return "got no response (" + error + "). The servers must be able to reach the callback URL.";
@@ -192,6 +212,12 @@ final class CallbackCheck {
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED && answer.startsWith("webhook-")) {
             return "was refused: " + answer + ". The servers need the same secret in [callback] signing_secrets, and a"
                 + " right clock.";
+        }
+        if (isMisaddressed(status, answer)) {
+            return "was refused: " + answer + ".";
+        }
+        if (XCronCallbacks.TEST_ANSWER.equals(answer)) {
+            return "has reached no handler. Give the one for the checkPath to XCronHandler.acceptTests.";
         }
         if (status == HttpURLConnection.HTTP_NOT_FOUND || status == HttpURLConnection.HTTP_BAD_METHOD) {
             return "was not found. The callback URL must end with the application's context path.";
@@ -231,6 +257,9 @@ final class CallbackCheck {
         final boolean isNobody;
         final boolean isNotFound;
 
+        /** An instance with another callback URL, which refuses all that is sent here. */
+        final boolean isMisaddressed;
+
         /** Whether a deployment in progress can be the cause. */
         final boolean mayPass;
 
@@ -242,6 +271,7 @@ final class CallbackCheck {
             this.text = text;
             isOwn = isOfSet && answer.endsWith(" same");
             isNotFound = status == HttpURLConnection.HTTP_NOT_FOUND;
+            isMisaddressed = isMisaddressed(status, answer);
             isNobody = status == 0
                 || status >= HttpURLConnection.HTTP_BAD_GATEWAY && status <= HttpURLConnection.HTTP_GATEWAY_TIMEOUT;
 

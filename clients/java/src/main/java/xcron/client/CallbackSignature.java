@@ -70,15 +70,16 @@ final class CallbackSignature {
             : Optional.of("webhook-signature does not match any of the signing secrets");
     }
 
-    /** The same for X-Xcron-Signature, which must be that of one of these heads. */
-    Optional<String> findFullFault(XCronRun run, List<String> heads) {
+    /** The same for X-Xcron-Signature. */
+    Optional<String> findFullFault(XCronRun run, FullSignature full, String method, String target) {
         if (!run.getHeader(FullSignature.HEADER).isPresent()) {
-            return Optional.of(FullSignature.HEADER + " is missing; require-full-signature needs xcron 0.6");
+            return Optional.of(FullSignature.HEADER + " is missing, and requireFullSignature or "
+                + "xcron.require-full-signature is true. A proxy must pass on all X-Xcron-* headers, and the servers "
+                + "must run 0.6 or later");
         }
-        return heads.stream().anyMatch(head -> isSigned(run, FullSignature.HEADER, head))
+        return full.headsOf(method, target, run).stream().anyMatch(head -> isSigned(run, FullSignature.HEADER, head))
             ? Optional.empty()
-            : Optional.of(FullSignature.HEADER
-                + " does not match: the request was changed, or was not sent to this path of the callback URL");
+            : Optional.of(full.mismatch());
     }
 
     private boolean isSigned(XCronRun run, String header, String head) {

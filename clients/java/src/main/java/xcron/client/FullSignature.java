@@ -1,5 +1,6 @@
 package xcron.client;
 
+import java.net.IDN;
 import java.net.URI;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,7 +31,9 @@ final class FullSignature {
 
     /** URI.getHost knows no names with an underscore, which containers often have. */
     static String hostOf(URI url) {
-        return url.getRawAuthority().toLowerCase(Locale.ROOT)
+        String authority = url.getAuthority().replaceFirst(".*@", "");
+        String name = authority.replaceFirst(":\\d*$", "");
+        return (IDN.toASCII(name, IDN.ALLOW_UNASSIGNED) + authority.substring(name.length())).toLowerCase(Locale.ROOT)
             .replaceAll("https".equals(url.getScheme()) ? ":443$" : ":80$", "").replaceAll("\\.(?=:\\d+$|$)", "");
     }
 
@@ -45,6 +48,14 @@ final class FullSignature {
             }
         });
         return head.append('\n').toString();
+    }
+
+    /** The refusal of a request whose signature is that of none of its heads. */
+    String mismatch() {
+        return HEADER + " does not match: the request was changed, or " + (host == null
+            ? "a proxy has changed its host or path. Behind a proxy, set callbackUrl to the URL that xcron calls"
+            : "the URL of its task does not begin with callbackUrl or xcron.callback-url (" + host + prefix
+                + "). A proxy may change only that part of the URL");
     }
 
     /** The heads that xcron may have signed. A proxy may have removed the path of the callback URL. */

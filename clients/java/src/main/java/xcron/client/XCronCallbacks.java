@@ -14,10 +14,13 @@ import java.util.function.Function;
 
 /**
  * Receives the callbacks of xcron in any web framework: it takes headers and a body, and returns a response. A request
- * without a valid signature, or with one that is older than 5 minutes, gets 401 and does not reach your handler. Make
- * one for the whole application, and close it when the application stops. Thread-safe.
+ * without a valid signature, or with one that is older than 5 minutes, gets 401 and does not reach your handler. A test
+ * callback gets 200 and does not reach it either, unless it is from {@link XCronHandler#acceptTests}. Make one for the
+ * whole application, and close it when the application stops. Thread-safe.
  */
 public final class XCronCallbacks implements AutoCloseable {
+    static final String TEST_ANSWER = "The signature is valid. The job did not run, because this is a test.";
+
     private static final int MAX_REMEMBERED = 10_000;
 
     /** The time for a cancelled handler to end and report. It is at most a third of the shutdownTimeout. */
@@ -50,13 +53,21 @@ public final class XCronCallbacks implements AutoCloseable {
         options.worker.get();
     }
 
-    /** Returns the run of a callback if its {@code webhook-signature} is valid. It starts and reports nothing. */
+    /** Like the other {@code verify}, only if {@link XCronOptions.Builder#requireFullSignature} is false. */
     public Optional<XCronRun> verify(Map<String, ?> headers, byte[] body) {
-        return Optional.of(new XCronRun(headers, body, options.mapper))
-            .filter(run -> !signature.findFault(run, Instant.now()).isPresent());
+        return verify(null, null, headers, body);
     }
 
-    /** Like the other {@code handle}, for options without {@link XCronOptions.Builder#requireFullSignature}. */
+    /**
+     * Returns the run of a callback whose signature is valid. It starts and reports nothing. A test callback is no run,
+     * so nothing is returned for it; {@link #handle} answers it.
+     */
+    public Optional<XCronRun> verify(String method, String target, Map<String, ?> headers, byte[] body) {
+        return Optional.of(new XCronRun(headers, body, options.mapper))
+            .filter(run -> !findFault(method, target, run).isPresent() && !run.isTest());
+    }
+
+    /** Like the other {@code handle}, only if {@link XCronOptions.Builder#requireFullSignature} is false. */
     public XCronResponse handle(Map<String, ?> headers, byte[] body, XCronHandler handler) {
         return handle(null, null, headers, body, handler);
     }
@@ -72,7 +83,7 @@ public final class XCronCallbacks implements AutoCloseable {
      */
     public XCronResponse handle(
         String method, String target, Map<String, ?> headers, byte[] body, XCronHandler handler) {
-        return receive(method, target, headers, body, run -> {
+        return receive(method, target, headers, body, handler, run -> {
             XCronOutcome outcome = run.attempt(handler);
             Optional<JobReports> reports = reportsOf(run);
             if (!outcome.isOk() || !reports.isPresent()) {
@@ -89,7 +100,7 @@ public final class XCronCallbacks implements AutoCloseable {
         });
     }
 
-    /** Like the other {@code longJob}, for options without {@link XCronOptions.Builder#requireFullSignature}. */
+    /** Like the other {@code longJob}, only if {@link XCronOptions.Builder#requireFullSignature} is false. */
     public XCronResponse longJob(Map<String, ?> headers, byte[] body, XCronHandler handler) {
         return longJob(null, null, headers, body, handler);
     }
@@ -103,7 +114,7 @@ public final class XCronCallbacks implements AutoCloseable {
      */
     public XCronResponse longJob(
         String method, String target, Map<String, ?> headers, byte[] body, XCronHandler handler) {
-        return receive(method, target, headers, body, run -> {
+        return receive(method, target, headers, body, handler, run -> {
             Optional<JobReports> reports = reportsOf(run);
             if (!reports.isPresent()) {
                 // A test callback has no task, and so never has a token.
@@ -158,21 +169,32 @@ public final class XCronCallbacks implements AutoCloseable {
     }
 
     private XCronResponse receive(
-        String method, String target, Map<String, ?> headers, byte[] body, Function<XCronRun, XCronResponse> respond) {
-        if (full != null && (method == null || target == null)) {
-            throw new IllegalStateException("requireFullSignature is set, so pass the method and the target too");
-        }
+        String method, String target, Map<String, ?> headers, byte[] body, XCronHandler handler,
+        Function<XCronRun, XCronResponse> respond) {
         XCronRun run = new XCronRun(headers, body, options.mapper);
-        Optional<String> found = signature.findFault(run, Instant.now());
-        if (full != null && !found.isPresent()) {
-            found = signature.findFullFault(run, full.headsOf(method, target, run));
+        Optional<String> fault = findFault(method, target, run);
+        if (fault.isPresent()) {
+            return new XCronResponse(HttpURLConnection.HTTP_UNAUTHORIZED, fault.get());
         }
-        return found.map(fault -> new XCronResponse(HttpURLConnection.HTTP_UNAUTHORIZED, fault))
-            .orElseGet(() -> respond.apply(run));
+        if (run.isTest() && !(handler instanceof AcceptingTests) && !CallbackCheck.isCheck(target, run)) {
+            return new XCronResponse(HttpURLConnection.HTTP_OK, TEST_ANSWER).with(XCronRun.TEST_HEADER, "skipped");
+        }
+        return respond.apply(run);
+    }
+
+    private Optional<String> findFault(String method, String target, XCronRun run) {
+        if (full != null && (method == null || target == null)) {
+            // Some web servers, such as that of the JDK, drop an exception without a word.
+            String problem = "requireFullSignature is true, so pass the method and the target of the request too";
+            Servers.LOG.severe(problem);
+            throw new IllegalStateException(problem);
+        }
+        Optional<String> fault = signature.findFault(run, Instant.now());
+        return full == null || fault.isPresent() ? fault : signature.findFullFault(run, full, method, target);
     }
 
     private Optional<JobReports> reportsOf(XCronRun run) {
-        return run.getHeader("X-Xcron-Report-Token").filter(token -> !token.isEmpty())
+        return run.getHeader("X-Xcron-Report-Token").filter(token -> !token.isEmpty() && !run.isTest())
             .map(token -> new JobReports(token, run, options.worker.get()));
     }
 

@@ -75,7 +75,7 @@ public final class XCronOptions {
         private final List<String> servers;
         private String callbackUrl;
         private List<String> signingSecrets = Collections.emptyList();
-        private boolean requireFullSignature;
+        private boolean requireFullSignature = true;
         private String apiKey;
         private Supplier<String> worker = ProcessName::get;
         private Duration timeout = DEFAULT_TIMEOUT;
@@ -101,9 +101,9 @@ public final class XCronOptions {
         }
 
         /**
-         * Also checks {@code X-Xcron-Signature}, so that a callback cannot be replayed to another job or with another
+         * Checks {@code X-Xcron-Signature}, so that a callback cannot be replayed to another job or with another
          * scheduled time. The task's URL must then begin with the {@link #callbackUrl}, if that is set. Give
-         * {@link XCronCallbacks} the method and the target of each request. It needs xcron 0.6 on all servers.
+         * {@link XCronCallbacks} the method and the target of each request. The default is true.
          */
         public Builder requireFullSignature(boolean isRequired) {
             requireFullSignature = isRequired;

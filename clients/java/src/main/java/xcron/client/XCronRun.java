@@ -19,6 +19,8 @@ import java.util.logging.Logger;
 
 /** The run that a callback belongs to. Thread-safe. */
 public final class XCronRun {
+    static final String TEST_HEADER = "X-Xcron-Test";
+
     private static final Logger LINES = new Log("xcron.client.run");
 
     private final Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
@@ -70,11 +72,11 @@ public final class XCronRun {
     }
 
     /**
-     * Whether somebody is trying the handler with a test callback. The handler is called all the same, so it must check
-     * this to leave out its work. The signature covers it only with {@link XCronOptions.Builder#requireFullSignature}.
+     * Whether somebody is trying the handler with a test callback. Only a handler that asks for tests gets one: see
+     * {@link XCronHandler#acceptTests}.
      */
     public boolean isTest() {
-        return "true".equals(headers.get("X-Xcron-Test"));
+        return "true".equals(headers.get(TEST_HEADER));
     }
 
     /** A header of the callback. Case does not matter. */

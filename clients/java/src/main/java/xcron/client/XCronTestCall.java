@@ -63,7 +63,7 @@ public final class XCronTestCall {
 
     /** Makes it a test callback, for which {@link XCronRun#isTest} is true. */
     public XCronTestCall asTest() {
-        headers.put("X-Xcron-Test", "true");
+        headers.put(XCronRun.TEST_HEADER, "true");
         return this;
     }
 
@@ -113,8 +113,8 @@ public final class XCronTestCall {
     }
 
     /**
-     * The headers with a signature, for a test of your whole endpoint. They have no token, so a long job runs within
-     * the request.
+     * The headers with only {@code webhook-signature}, for an endpoint whose
+     * {@link XCronOptions.Builder#requireFullSignature} is false.
      */
     public Map<String, String> getHeaders(String signingSecret) {
         Map<String, String> signed = allHeaders();
@@ -126,7 +126,8 @@ public final class XCronTestCall {
     }
 
     /**
-     * The same with {@code X-Xcron-Signature}, for an endpoint that requires it.
+     * The headers with both signatures, for a test of your whole endpoint. They have no token, so a long job runs
+     * within the request.
      *
      * @param url where xcron would send the callback: the callback URL of the application, and the path
      */

@@ -74,6 +74,22 @@ public class DeploymentTest {
     }
 
     @Test
+    public void aRollbackIsRepairedIfTheOtherAddressNowReachesThisVersion() throws Exception {
+        Version first = new Version("/a");
+        serving = Arrays.asList(first);
+        first.start().await("DECLARED Optional.empty");
+        Version second = new Version("/b", url().replace("127.0.0.1", "localhost")).start();
+        second.await("was refused: X-Xcron-Signature does not match");
+        serving = Arrays.asList(second);
+        second.await("DECLARED Optional.empty");
+        second.declaration.close();
+
+        serving = Arrays.asList(first);
+
+        Await.until("the repair", () -> xcron.query("job").get().getUrl().equals(url() + "/a"));
+    }
+
+    @Test
     public void whatAPersonHasChangedStays() throws Exception {
         Version only = new Version("/a");
         serving = Arrays.asList(only);
@@ -121,8 +137,9 @@ public class DeploymentTest {
             body.write(next);
         }
         List<Version> now = serving;
-        XCronResponse response = now.get(requests.incrementAndGet() % now.size()).callbacks
-            .handle(call.getRequestHeaders(), body.toByteArray(), run -> XCronOutcome.done("shop"));
+        XCronResponse response = now.get(requests.incrementAndGet() % now.size()).callbacks.handle(
+            "POST", call.getRequestURI().toString(), call.getRequestHeaders(), body.toByteArray(),
+            run -> XCronOutcome.done("shop"));
         response.getHeaders().forEach(call.getResponseHeaders()::set);
         call.sendResponseHeaders(response.getStatus(), 0);
         call.getResponseBody().write(response.getBody());
@@ -131,12 +148,18 @@ public class DeploymentTest {
 
     /** It has one job. */
     private final class Version {
-        private final XCronOptions options = nodes.options().callbackUrl(url()).build();
-        private final XCronCallbacks callbacks = new XCronCallbacks(options);
+        private final XCronOptions options;
+        private final XCronCallbacks callbacks;
         private final XCronTaskSet set;
         private XCronDeclaration declaration;
 
         Version(String path) {
+            this(path, url());
+        }
+
+        Version(String path, String callbackUrl) {
+            options = nodes.options().callbackUrl(callbackUrl).build();
+            callbacks = new XCronCallbacks(options);
             set = XCronTaskSet.named("shop").checkPath("/check").task(XCronTask.cron("job", "0 0 1 1 *", path).build())
                 .build();
         }

@@ -11,8 +11,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import org.junit.Test;
 
@@ -33,19 +33,20 @@ public class FullSignatureTest {
             XCronRun run =
                 new XCronRun(headers, vector.get("body").asText().getBytes(StandardCharsets.UTF_8), ApiValues.JSON);
 
-            List<String> heads = new FullSignature(vector.path("callback_url").textValue())
-                .headsOf(vector.get("method").asText(), vector.get("target").asText(), run);
+            FullSignature full = new FullSignature(vector.path("callback_url").textValue());
+            Optional<String> fault =
+                signature.findFullFault(run, full, vector.get("method").asText(), vector.get("target").asText());
 
             String name = vector.get("name").asText();
             assertFalse(name, signature.findFault(run, SENT).isPresent());
-            assertEquals(name, vector.get("valid").asBoolean(), !signature.findFullFault(run, heads).isPresent());
+            assertEquals(name, vector.get("valid").asBoolean(), !fault.isPresent());
         }
     }
 
     @Test
     public void aProxyMayRemoveTheEscapesOfAPath() {
         XCronCallbacks callbacks = new XCronCallbacks(XCronOptions.servers("http://xcron.invalid")
-            .callbackUrl("http://shop/api").signingSecrets(Nodes.SECRET).requireFullSignature(true).build());
+            .callbackUrl("http://shop/api").signingSecrets(Nodes.SECRET).build());
         XCronTestCall call = XCronTestCall.of(XCronTask.manual("mail", "/").build());
         Map<String, String> headers = call.getHeaders(Nodes.SECRET, "http://shop/api/8:00/li%40shop.test?to=a%40b");
 
@@ -57,14 +58,15 @@ public class FullSignatureTest {
     }
 
     @Test
-    public void aJobSeesATestAndNobodyCanAddOrRemoveItsHeader() {
+    public void aJobCanAskForTestsAndNobodyCanAddOrRemoveItsHeader() {
         XCronCallbacks callbacks = new XCronCallbacks(XCronOptions.servers("http://xcron.invalid")
-            .callbackUrl("http://shop").signingSecrets(Nodes.SECRET).requireFullSignature(true).build());
+            .callbackUrl("http://shop").signingSecrets(Nodes.SECRET).build());
         XCronTestCall call = XCronTestCall.of(XCronTask.manual("settle", "/settle").asJob().build());
         Map<String, String> real = call.getHeaders(Nodes.SECRET, "http://shop/settle");
         Map<String, String> test = call.asTest().getHeaders(Nodes.SECRET, "http://shop/settle");
         Function<Map<String, String>, XCronResponse> send = headers -> callbacks.longJob(
-            "POST", "/settle", headers, call.getBody(), run -> XCronOutcome.done(run.isTest() ? "tested" : "booked"));
+            "POST", "/settle", headers, call.getBody(),
+            XCronHandler.acceptTests(run -> XCronOutcome.done(run.isTest() ? "tested" : "booked")));
 
         assertEquals("booked", new String(send.apply(real).getBody(), StandardCharsets.UTF_8));
         assertEquals("tested", new String(send.apply(test).getBody(), StandardCharsets.UTF_8));
@@ -74,9 +76,9 @@ public class FullSignatureTest {
     }
 
     @Test
-    public void theOptionBindsTheJobAndCannotBeBypassed() {
+    public void theSignatureBindsTheJobAndCannotBeBypassed() {
         XCronCallbacks callbacks = new XCronCallbacks(XCronOptions.servers("http://xcron.invalid")
-            .callbackUrl("http://my_shop:8080").signingSecrets(Nodes.SECRET).requireFullSignature(true).build());
+            .callbackUrl("http://my_shop:8080").signingSecrets(Nodes.SECRET).build());
         XCronTestCall call = XCronTestCall.of(XCronTask.cron("settle", "@daily", "/settle").build());
         Map<String, String> headers = call.getHeaders(Nodes.SECRET, "http://my_shop:8080/settle");
 

@@ -168,16 +168,17 @@ public class JobsTest {
     private void start(String variable, String... settings) throws Exception {
         node = new Nodes(variable, folder.getRoot(), 1, settings);
         application = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        XCronOptions options = node.options().worker("shop-2")
+        XCronOptions options = node.options().worker("shop-2").requireFullSignature(!variable.matches(".*_0[345]"))
             .callbackUrl("http://127.0.0.1:" + application.getAddress().getPort()).build();
         client = XCronClient.create(options);
         callbacks = new XCronCallbacks(options);
         application.createContext("/", exchange -> {
             byte[] body = new Scanner(exchange.getRequestBody(), "UTF-8").useDelimiter("\\A").next()
                 .getBytes(StandardCharsets.UTF_8);
-            XCronResponse response = "/job".equals(exchange.getRequestURI().getPath())
-                ? callbacks.longJob(exchange.getRequestHeaders(), body, JobsTest::settle)
-                : callbacks.handle(exchange.getRequestHeaders(), body, JobsTest::settle);
+            String target = exchange.getRequestURI().toString();
+            XCronResponse response = "/job".equals(target)
+                ? callbacks.longJob("POST", target, exchange.getRequestHeaders(), body, JobsTest::settle)
+                : callbacks.handle("POST", target, exchange.getRequestHeaders(), body, JobsTest::settle);
             response.getHeaders().forEach(exchange.getResponseHeaders()::set);
             exchange.sendResponseHeaders(response.getStatus(), 0);
             exchange.getResponseBody().write(response.getBody());

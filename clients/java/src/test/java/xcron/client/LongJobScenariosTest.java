@@ -72,7 +72,7 @@ public class LongJobScenariosTest {
         try (PlayedServer one = new PlayedServer(report -> respond("one", report));
             PlayedServer two = new PlayedServer(report -> respond("two", report))) {
             callbacks = new XCronCallbacks(
-                XCronOptions.servers(one.url(), two.url()).signingSecrets(Nodes.SECRET)
+                XCronOptions.servers(one.url(), two.url()).signingSecrets(Nodes.SECRET).callbackUrl("http://shop")
                     .shutdownTimeout(Duration.ofSeconds(6)).build());
             for (String step : steps) {
                 System.out.println(step);
@@ -192,10 +192,8 @@ public class LongJobScenariosTest {
     private int send(String token, int attempt, String secret) {
         XCronTestCall call =
             XCronTestCall.of(XCronTask.cron("job", "@daily", "/").build()).runId("1-1").attempt(attempt);
-        Map<String, String> headers = call.getHeaders(secret);
-        headers.put("X-Xcron-Heartbeat", "1");
-        headers.put("X-Xcron-Report-Token", token);
-        return callbacks.longJob(headers, call.getBody(), this::settle).getStatus();
+        Map<String, String> headers = Nodes.headersWithToken(call, secret, "http://shop/job", token);
+        return callbacks.longJob("POST", "/job", headers, call.getBody(), this::settle).getStatus();
     }
 
     private XCronOutcome settle(XCronRun run) {

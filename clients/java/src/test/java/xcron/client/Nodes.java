@@ -11,6 +11,7 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
@@ -85,6 +86,20 @@ final class Nodes implements AutoCloseable {
         } catch (IOException failure) {
             return 0;
         }
+    }
+
+    /** The headers of a long job's callback to this URL. The token can be null. */
+    static Map<String, String> headersWithToken(XCronTestCall call, String secret, String url, String token) {
+        Map<String, String> headers = call.getHeaders(secret);
+        headers.put("X-Xcron-Heartbeat", "1");
+        if (token != null) {
+            headers.put("X-Xcron-Report-Token", token);
+        }
+        URI to = URI.create(url);
+        String head = FullSignature.headOf("POST", to.getAuthority(), to.getRawPath(), headers);
+        byte[] key = CallbackSignature.keyOf(secret);
+        headers.put(FullSignature.HEADER, CallbackSignature.sign(key, head, call.getBody()));
+        return headers;
     }
 
     XCronOptions.Builder options() {

@@ -45,8 +45,8 @@ public class RunDetailsTest {
             reports.add(report);
             return answer.respond(report);
         });
-        callbacks = new XCronCallbacks(
-            XCronOptions.servers(server.url()).signingSecrets(Nodes.SECRET).worker(times("支", 50)).build());
+        callbacks = new XCronCallbacks(XCronOptions.servers(server.url()).signingSecrets(Nodes.SECRET)
+            .requireFullSignature(false).worker(times("支", 50)).build());
         Servers.LOG.setFilter(line -> false);
     }
 

@@ -29,8 +29,8 @@ public class WithoutServerTest {
     private static final XCronTask TASK = XCronTask.after("order/1", HOUR, "http://shop.test/")
         .body(Collections.singletonMap("amount", new BigDecimal("12.50"))).build();
 
-    private final XCronCallbacks callbacks =
-        new XCronCallbacks(XCronOptions.servers("http://xcron.invalid").signingSecrets(Nodes.SECRET).build());
+    private final XCronCallbacks callbacks = new XCronCallbacks(
+        XCronOptions.servers("http://xcron.invalid").signingSecrets(Nodes.SECRET).requireFullSignature(false).build());
 
     @Test
     public void aChangedBodyOrAnOldSignatureIsRefused() {

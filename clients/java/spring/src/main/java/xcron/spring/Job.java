@@ -46,6 +46,10 @@ final class Job {
         return settings.resolve(options.renamedFrom());
     }
 
+    boolean acceptsTests() {
+        return options.acceptTests();
+    }
+
     boolean isSwitchedOff() {
         return settings.resolve(options.cron()).filter(SWITCHED_OFF::equals).isPresent();
     }

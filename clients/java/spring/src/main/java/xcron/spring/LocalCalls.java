@@ -68,6 +68,12 @@ final class LocalCalls implements Endpoint.Receiver, ApplicationListener<Context
 
     private XCronOutcome run(Job job, Endpoint.Call call) {
         XCronTestCall run = XCronTestCall.of(job.task);
+        if ("true".equals(call.headers.get("X-Xcron-Test"))) {
+            if (!job.acceptsTests()) {
+                return XCronOutcome.done("The job did not run, because this is a test.");
+            }
+            run.asTest();
+        }
         ApplicationMapper.find(beans).ifPresent(run::objectMapper);
         if (call.body.length > 0) {
             run.text(new String(call.body, StandardCharsets.UTF_8));

@@ -102,7 +102,7 @@ final class Settings {
             throw missing("xcron.servers", "the addresses of xcron's nodes, unless xcron.enabled is false");
         }
         XCronOptions.Builder options = XCronOptions.servers(servers).signingSecrets(listOf("xcron.signing-secrets"));
-        options.requireFullSignature(isOn("xcron.require-full-signature", false));
+        options.requireFullSignature(isOn("xcron.require-full-signature", true));
         find("xcron.callback-url").ifPresent(options::callbackUrl);
         find("xcron.api-key").ifPresent(options::apiKey);
         find("xcron.worker").ifPresent(options::worker);

@@ -63,7 +63,8 @@ final class Worker
             if (!beans.containsBean(Beans.ENDPOINT)) {
                 throw job.method.refusal("needs Spring MVC for its callbacks; add spring-webmvc", null);
             }
-            bound.put(job.name, spans.around(job.name, job.method.handlerOn(beans.getBean(job.method.beanName))));
+            XCronHandler handler = spans.around(job.name, job.method.handlerOn(beans.getBean(job.method.beanName)));
+            bound.put(job.name, job.acceptsTests() ? XCronHandler.acceptTests(handler) : handler);
             beans.registerDependentBean(job.method.beanName, BEAN);
         }
 
@@ -114,22 +115,21 @@ final class Worker
         if (callbacks == null) {
             callbacks = beans.getBean(XCronCallbacks.class);
         }
-        Optional<XCronHandler> answer = findAnswer(call);
-        XCronResponse response = respond(call, call.target, answer);
+        XCronResponse response = respond(call, call.target);
 
         // A proxy may have put the context path in the place of the path of the callback URL.
         if (response.getStatus() == HttpURLConnection.HTTP_UNAUTHORIZED && !call.contextPath.isEmpty()
             && call.target.startsWith(call.contextPath) && settings.find("xcron.callback-url").isPresent()) {
-            response = respond(call, call.target.substring(call.contextPath.length()), answer);
+            response = respond(call, call.target.substring(call.contextPath.length()));
         }
         reply.send(response.getStatus(), response.getHeaders(), response.getBody());
         response.holdForJob(reply.out());
     }
 
     /** Returns what answers in the place of the job, after the signature was checked. */
-    private Optional<XCronHandler> findAnswer(Endpoint.Call call) {
+    private Optional<XCronHandler> findAnswer(Endpoint.Call call, String target) {
         if (Endpoint.CHECK.equals(call.job)) {
-            return Optional.of(run -> XCronOutcome.done(settings.setName()));
+            return Optional.of(XCronHandler.acceptTests(run -> XCronOutcome.done(settings.setName())));
         }
 
         if (outboxes.isEmpty()) {
@@ -137,12 +137,14 @@ final class Worker
         }
 
         // The task of a job is declared, and not scheduled through the outbox.
-        return callbacks.verify(call.headers, call.body).filter(run -> !handlers.containsKey(run.getTaskName()))
+        return callbacks.verify(call.method, target, call.headers, call.body)
+            .filter(run -> !handlers.containsKey(run.getTaskName()))
             .flatMap(run -> XCronOutbox.findObjection(outboxes, run.getTaskName(), run.getScheduledTime()))
             .map(why -> run -> XCronOutcome.tryAgain(why));
     }
 
-    private XCronResponse respond(Endpoint.Call call, String target, Optional<XCronHandler> answer) {
+    private XCronResponse respond(Endpoint.Call call, String target) {
+        Optional<XCronHandler> answer = findAnswer(call, target);
         return answer.isPresent()
             ? callbacks.handle(call.method, target, call.headers, call.body, answer.get())
             : callbacks.longJob(call.method, target, call.headers, call.body, handlers.get(call.job));

@@ -95,6 +95,12 @@ public @interface XCronJob {
     /** How many runs the task remembers. 0 means the default, which is 20. */
     int keepRuns() default 0;
 
+    /**
+     * Whether test callbacks reach the method. It must then check {@link xcron.client.XCronRun#isTest} to leave out its
+     * work. Otherwise the library answers them.
+     */
+    boolean acceptTests() default false;
+
     /** Holds the repeated annotations of a method. */
     @Documented
     @Retention(RetentionPolicy.RUNTIME)

@@ -122,7 +122,8 @@ public class GuidesTest extends PageFixture {
 
         JsonNode test = servers.call("testCallback", request, true);
 
-        assertEquals("a test books nothing", test.path("answer").asText());
+        assertEquals("ok", test.path("status").asText());
+        assertEquals(XCronCallbacks.TEST_ANSWER, test.path("answer").asText());
     }
 
     @Test

@@ -298,12 +298,9 @@ public class SpringOutboxTest {
 
     private HttpURLConnection call(String task, String token) throws IOException {
         XCronTestCall call = XCronTestCall.of(XCronTask.after(task, Duration.ZERO, "/").build());
-        HttpURLConnection connection =
-            (HttpURLConnection) URI.create("http://127.0.0.1:" + port + "/xcron/jobs/cancel").toURL().openConnection();
-        call.getHeaders(Nodes.SECRET).forEach(connection::setRequestProperty);
-        if (token != null) {
-            connection.setRequestProperty("X-Xcron-Report-Token", token);
-        }
+        String url = "http://127.0.0.1:" + port + "/xcron/jobs/cancel";
+        HttpURLConnection connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
+        Nodes.headersWithToken(call, Nodes.SECRET, url, token).forEach(connection::setRequestProperty);
         connection.setDoOutput(true);
         connection.getOutputStream().write(call.getBody());
         return connection;

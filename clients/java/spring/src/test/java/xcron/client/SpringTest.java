@@ -222,6 +222,9 @@ public class SpringTest {
         byte[] body = "{\"day\": \"2026-06-01\"}".getBytes(StandardCharsets.UTF_8);
 
         assertEquals("200 done 2026-06-01 1\n", send("a.b/day.json", key, body));
+        Map<String, String> test = new HashMap<>(key);
+        test.put("X-Xcron-Test", "true");
+        assertTrue(send("a.b/day.json", test, body).startsWith("200 done The job did not run"));
         assertTrue(send("other", key, body).endsWith("[a.b/day.json, map, text]"));
         assertTrue(call("text", "signed").startsWith("404 xcron.enabled is false"));
     }
@@ -229,7 +232,6 @@ public class SpringTest {
     @Test
     public void aJobServesItsFormerNameAlsoBehindAProxyThatAddsTheContextPath() throws Exception {
         properties.put("pay.zone", "UTC");
-        properties.put("xcron.require-full-signature", "true");
         properties.put("xcron.callback-url", "https://shop.test/api");
         serve(Options.class);
         properties.put("xcron.callback-url", "http://127.0.0.1:" + port + "/shop");
@@ -239,6 +241,26 @@ public class SpringTest {
 
         assertEquals("200 ", send("pay/old", signed, call.getBody()));
         assertTrue(send("pay/a", signed, call.getBody()).startsWith("401"));
+    }
+
+    @Test
+    public void aTestReachesOnlyAJobThatAcceptsTests() throws Exception {
+        Tried jobs = serve(Tried.class).getBean(Tried.class);
+
+        assertEquals("200 " + XCronCallbacks.TEST_ANSWER, test("plain"));
+        assertEquals("200 " + XCronCallbacks.TEST_ANSWER, test("former"));
+        assertEquals(0, jobs.calls.size());
+        assertEquals("200 test true", test("tried"));
+        assertEquals("200 shop", test("~check"));
+    }
+
+    @Test
+    public void onePropertyAcceptsTheStandardSignatureAlone() throws Exception {
+        properties.put("xcron.require-full-signature", "false");
+        serve(Tried.class);
+        XCronTestCall call = callOf("{}");
+
+        assertEquals("200 test false", send("plain", call.getHeaders(Nodes.SECRET), call.getBody()));
     }
 
     @Test
@@ -297,8 +319,7 @@ public class SpringTest {
         AnnotationConfigApplicationContext root = serve(Endless.class, Pool.class);
         Endless job = root.getBean(Endless.class);
         start(root, NeverNeeded.class).close();
-        Map<String, String> headers = callOf("{}").getHeaders(Nodes.SECRET);
-        headers.put("X-Xcron-Report-Token", "token");
+        Map<String, String> headers = Nodes.headersWithToken(callOf("{}"), Nodes.SECRET, urlOf("endless"), "token");
         assertEquals("202 ", send("endless", headers, "{}".getBytes(StandardCharsets.UTF_8)));
         job.started.await();
 
@@ -359,8 +380,7 @@ public class SpringTest {
         AnnotationConfigApplicationContext root = serve(Host.Database.class, Swallowing.class);
         JdbcTemplate db = root.getBean(JdbcTemplate.class);
         db.execute("CREATE TABLE ledger (cents INT)");
-        Map<String, String> headers = callOf("{}").getHeaders(Nodes.SECRET);
-        headers.put("X-Xcron-Report-Token", "token");
+        Map<String, String> headers = Nodes.headersWithToken(callOf("{}"), Nodes.SECRET, urlOf("swallowing"), "token");
         send("swallowing", headers, "{}".getBytes(StandardCharsets.UTF_8));
         CountDownLatch[] steps = root.getBean(Swallowing.class).steps();
         steps[0].await();
@@ -543,11 +563,20 @@ public class SpringTest {
     }
 
     private String call(String job, String body) throws IOException {
-        return send(job, callOf(body).getHeaders(Nodes.SECRET), body.getBytes(StandardCharsets.UTF_8));
+        return send(job, callOf(body).getHeaders(Nodes.SECRET, urlOf(job)), body.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private String urlOf(String job) {
+        return properties.get("xcron.callback-url") + "/xcron/jobs/" + job;
+    }
+
+    private String test(String job) throws IOException {
+        XCronTestCall call = callOf("{}").asTest();
+        return send(job, call.getHeaders(Nodes.SECRET, urlOf(job)), call.getBody());
     }
 
     private String send(String job, Map<String, String> headers, byte[] body) throws IOException {
-        URL url = URI.create(properties.get("xcron.callback-url") + "/xcron/jobs/" + job).toURL();
+        URL url = URI.create(urlOf(job)).toURL();
         HttpURLConnection connection = (HttpURLConnection) url.openConnection();
         headers.forEach(connection::setRequestProperty);
         connection.setRequestProperty("Content-Type", "application/x-www-form-urlencoded");
@@ -576,6 +605,17 @@ public class SpringTest {
         @Bean
         FakeXCronClient fake() {
             return new FakeXCronClient();
+        }
+    }
+
+    static class Tried {
+        final List<XCronRun> calls = new CopyOnWriteArrayList<>();
+
+        @XCronJob(name = "plain", renamedFrom = "former")
+        @XCronJob(name = "tried", acceptTests = true)
+        public String run(XCronRun run) {
+            calls.add(run);
+            return "test " + run.isTest();
         }
     }
 
