@@ -17,10 +17,9 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(3);
 
     private string _folder = null!;
-    private bool _isFull;
 
     [SetUp]
-    public void MakeFolder() => (_folder, _isFull) = (Directory.CreateTempSubdirectory("xcron-docs-").FullName, false);
+    public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("xcron-docs-").FullName;
 
     [TearDown]
     public void DeleteFolder() => Directory.Delete(_folder, recursive: true);
@@ -59,7 +58,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("receiver.py", "python3")]
     [Category("Slow")]
     [Category("Release")]
-    public async Task A_receiver_takes_signed_callbacks_and_no_others(
+    public async Task A_receiver_works_for_a_run_and_not_for_a_test_or_a_replayed_callback(
         string file, string program, params string[] arguments)
     {
         var port = FreePorts.Take(1)[0];
@@ -77,7 +76,19 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
             var answer = await daemon.PostAsync(
                 "/xcron/testCallback", $$"""{"callback":{"url":"{{url}}","body":{"order":"é 1001"} } }""");
 
+            await daemon.PostAsync(
+                "/xcron/createTask", $$"""{"type":2,"format":"+0s","callback":{"url":"{{Receiver.Url}}"} }""");
+            var overheard = (await Receiver.WaitForAsync(1)).Single();
+            foreach (var (name, value) in overheard.Headers)
+                client.DefaultRequestHeaders.TryAddWithoutValidation(name, value);
+            var replayed = await UntilAnsweredAsync(client, url, receiver);
+            await daemon.PostAsync("/xcron/createTask", $$"""
+                {"type":2,"format":"+0s","callback":{"url":"{{url}}","body":{"order":"real"} } }
+                """);
+
             Assert.That(answer.GetProperty("data").GetProperty("http_status").GetInt32(), Is.EqualTo(200));
+            Assert.That(replayed, Is.EqualTo(HttpStatusCode.Unauthorized));
+            Assert.That(await FirstWorkAsync(receiver), Does.Contain("real"));
         }
         finally
         {
@@ -128,9 +139,9 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         try
         {
             using var client = new HttpClient();
-            Assert.That(
-                await UntilAnsweredAsync(client, url + 1, worker),
-                Is.EqualTo(file == "worker.sh" ? HttpStatusCode.BadRequest : HttpStatusCode.Unauthorized));
+            Assert.That(await UntilAnsweredAsync(client, url + 1, worker), Is.EqualTo(HttpStatusCode.Unauthorized));
+            var test = await daemon.PostAsync("/xcron/testCallback", $$"""{"callback":{"url":"{{url}}1"} }""");
+            Assert.That(test.GetProperty("data").GetProperty("http_status").GetInt32(), Is.EqualTo(200));
             await daemon.PostAsync("/xcron/createTask", $$"""
                 {"type":2,"format":"+0s","name":"endless","callback":{"url":"{{url}}100"},"async":{"timeout":600} }
                 """);
@@ -167,7 +178,6 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         var port = $"{FreePorts.Take(1)[0]}";
         var url = $"http://127.0.0.1:{port}/settle?batches=";
         var daemon = await Daemons.StartOneAsync(["--callback.signing_secrets", Secret]);
-        _isFull = true;
         var source = Example(file).Replace("9003", port).Replace("http://localhost:8000", daemon.HttpAddress)
             .Replace(" = 25\n", " = 6\n");
         await File.WriteAllTextAsync(Path.Combine(_folder, file), source);
@@ -200,19 +210,20 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         }
     }
 
-    [TestCase("worker.py", "python3")]
-    [TestCase("worker.mjs", "node")]
-    [TestCase("worker.go", "go", "run")]
+    [TestCase("worker.py", "python3", "worker.py")]
+    [TestCase("worker.mjs", "node", "worker.mjs")]
+    [TestCase("worker.go", "go", "run", "worker.go")]
+    [TestCase("worker.sh", "socat", "TCP-LISTEN:9003,bind=127.0.0.1,fork,reuseaddr", "EXEC:bash worker.sh,nofork")]
     [Category("Slow")]
     [Category("Release")]
     public async Task A_worker_refuses_a_replayed_callback(string file, string program, params string[] arguments)
     {
-        (var port, _isFull) = ($"{FreePorts.Take(1)[0]}", true);
+        var port = $"{FreePorts.Take(1)[0]}";
 
         // The vectors are older than five minutes.
         var source = Example(file).Replace(" 300", " 3000000000").Replace("9003", port);
         await File.WriteAllTextAsync(Path.Combine(_folder, file), source);
-        using var worker = Start(program, [.. arguments, file]);
+        using var worker = Start(program, [.. arguments.Select(one => one.Replace("9003", port))]);
         try
         {
             using var client = new HttpClient();
@@ -234,6 +245,18 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
             worker.Kill(entireProcessTree: true);
             await worker.WaitForExitAsync();
         }
+    }
+
+    private static async Task<string> FirstWorkAsync(Process receiver)
+    {
+        using var limit = new CancellationTokenSource(Eventually.Limit, TimeProvider.System);
+        while (await receiver.StandardOutput.ReadLineAsync(limit.Token) is { } line)
+        {
+            if (line.StartsWith("settle ", StringComparison.Ordinal))
+                return line;
+        }
+
+        return "";
     }
 
     /// <summary>Waits until a run of the task has a field with such a value.</summary>
@@ -287,7 +310,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         {
             WorkingDirectory = _folder,
             RedirectStandardOutput = true,
-            Environment = { ["WEBHOOK_SECRET"] = Secret, ["REQUIRE_FULL_SIGNATURE"] = _isFull ? "true" : "" },
+            Environment = { ["WEBHOOK_SECRET"] = Secret },
         };
         try
         {

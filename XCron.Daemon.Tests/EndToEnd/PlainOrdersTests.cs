@@ -68,12 +68,37 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
         Assert.That(await PostAsync("/xcron/cancel", Body), Is.EqualTo("401"));
     }
 
-    private static (string, string)[] Sign(string body, int ageSeconds)
+    [Test]
+    public async Task A_test_and_a_callback_for_another_url_cancel_no_order()
+    {
+        await StartShopAsync(paySeconds: 1800);
+        var id = await PostAsync("/orders");
+        await UntilTaskAsync(id, "scheduled");
+        var callback = (await _node.GetAsync($"/xcron/queryTask?name=order/{id}/cancel"))
+            .GetProperty("data").GetProperty("callback");
+        var (url, body) = (callback.GetProperty("url"), callback.GetProperty("body").GetRawText());
+
+        var test = await _node.PostAsync(
+            "/xcron/testCallback", $$"""{"callback":{"url":"{{url}}","body":{{body}} } }""");
+        var replayed = await PostAsync("/xcron/cancel", body, Sign(body, ageSeconds: 0, "/partner"));
+
+        Assert.That(($"{test.GetProperty("data").GetProperty("status")}", replayed), Is.EqualTo(("ok", "401")));
+        Assert.That(await PostAsync($"/orders/{id}/paid"), Is.EqualTo("paid"));
+    }
+
+    /// <summary>It signs for localhost, and the request goes to 127.0.0.1, as through a proxy.</summary>
+    private (string, string)[] Sign(string body, int ageSeconds, string path = "/xcron/cancel")
     {
         var sent = $"{(NowMs / 1000) - ageSeconds}";
         var key = Convert.FromBase64String(DocumentedCodeTests.Secret["whsec_".Length..]);
-        var signature = Convert.ToBase64String(HMACSHA256.HashData(key, Encoding.UTF8.GetBytes($"1-1.{sent}.{body}")));
-        return [("webhook-id", "1-1"), ("webhook-timestamp", sent), ("webhook-signature", $"v1,other v1,{signature}")];
+        return
+        [
+            ("webhook-id", "1-1"), ("webhook-timestamp", sent), ("webhook-signature", Of($"1-1.{sent}.")),
+            ("X-Xcron-Signature", Of($"xcron-v1\nPOST\nlocalhost:{_ports[0]}\n{path}\n1-1\n{sent}\n\n")),
+        ];
+
+        string Of(string head) =>
+            $"v1,other v1,{Convert.ToBase64String(HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(head + body)))}";
     }
 
     private Task UntilTaskAsync(string id, string state) => Eventually.HoldsAsync(

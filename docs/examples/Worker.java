@@ -25,7 +25,7 @@ public final class Worker {
     public static void main(String[] args) throws Exception {
         XCronCallbacks xcron = new XCronCallbacks(XCronOptions.servers(System.getenv("XCRON_NODES").split(" "))
             .signingSecrets(System.getenv("WEBHOOK_SECRET"))
-            .requireFullSignature("true".equals(System.getenv("REQUIRE_FULL_SIGNATURE"))).build());
+            .requireFullSignature(!"false".equals(System.getenv("REQUIRE_FULL_SIGNATURE"))).build());
         Runtime.getRuntime().addShutdownHook(new Thread(xcron::close));
         HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 9003), 0);
         server.createContext("/settle", exchange -> {

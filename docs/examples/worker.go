@@ -28,7 +28,7 @@ import (
 // After SIGTERM, jobs have this many seconds to finish, and then 5 more to end and report.
 const finishWithin = 25
 
-var requiresFullSignature = os.Getenv("REQUIRE_FULL_SIGNATURE") == "true"
+var requiresFullSignature = os.Getenv("REQUIRE_FULL_SIGNATURE") != "false"
 
 // errGiveUp fails the run for good. Any other error is retried.
 var errGiveUp = errors.New("giving up")
@@ -179,7 +179,7 @@ func (w *worker) isSigned(signatures, head string, body []byte) bool {
 	return false
 }
 
-// accept returns the status of the response. A token that comes again starts nothing.
+// accept returns the status of the response. A test starts nothing, and neither does a token that comes again.
 func (w *worker) accept(request *http.Request) int {
 	body, err := io.ReadAll(io.LimitReader(request.Body, 8<<20))
 	id, token := request.Header.Get("webhook-id"), request.Header.Get("X-Xcron-Report-Token")
@@ -188,6 +188,8 @@ func (w *worker) accept(request *http.Request) int {
 	switch {
 	case err != nil || !w.isGenuine(request, body):
 		return http.StatusUnauthorized
+	case request.Header.Get("X-Xcron-Test") == "true":
+		return http.StatusOK
 	case token == "":
 		return http.StatusBadRequest
 	case w.tokens[token]:

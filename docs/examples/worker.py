@@ -10,7 +10,7 @@ FINISH_WITHIN = 25
 
 nodes = os.environ.get("XCRON_NODES", "http://localhost:8000").split()
 secret = base64.b64decode(os.environ["WEBHOOK_SECRET"].removeprefix("whsec_"))
-requires_full_signature = os.environ.get("REQUIRE_FULL_SIGNATURE") == "true"
+requires_full_signature = os.environ.get("REQUIRE_FULL_SIGNATURE") != "false"
 tokens, done, locks, jobs = set(), set(), {}, {}
 gate, stopping = threading.Lock(), threading.Event()
 
@@ -91,7 +91,9 @@ def is_genuine(headers, path: str, body: bytes) -> bool:
     return is_signed(headers.get("X-Xcron-Signature", ""), "\n".join([*lines, "", ""]).encode() + body)
 
 def accept(headers, path: str) -> int:
-    """Returns the status of the response. A token that comes again starts nothing."""
+    """Returns the status of the response. A test starts nothing, and neither does a token that comes again."""
+    if headers["X-Xcron-Test"] == "true":
+        return 200
     token, scheduled = headers["X-Xcron-Report-Token"], float(headers.get("X-Xcron-Scheduled-Time", 0))
     with gate:
         if token and token not in tokens:

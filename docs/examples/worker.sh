@@ -1,4 +1,6 @@
 #!/bin/bash
+# A worker for long jobs. It needs WEBHOOK_SECRET, and XCRON_NODES unless xcron is on this machine.
+export LC_ALL=C
 umask 077
 mkdir -p state
 
@@ -39,20 +41,59 @@ report() {
   done
 }
 
-read -r _ target _
-batches=${target##*=}
-while IFS=$': \r' read -r name value && [ -n "$name" ]; do
-  case ${name,,} in
-    x-xcron-run-id) run=$value ;;
-    x-xcron-report-token) token=$value ;;
-    content-length) length=$value ;;
-  esac
-done
-head -c "${length:-0}" >/dev/null
+# Prints the key for HMAC (RFC 2104): 64 bytes, each combined with $1.
+pad() {
+  local index escape
+  for ((index = 0; index < 64; index++)); do
+    printf -v escape '\\x%02x' $((${key[index]:-0} ^ $1))
+    printf %b "$escape"
+  done
+}
 
-status='400 Bad Request'
-if [[ $run =~ ^[0-9-]+$ && $token =~ ^[A-Za-z0-9._-]+$ && $batches =~ ^[0-9]+$ ]]; then
+# "openssl dgst -hmac" would show the key to all users of this machine, on its command line.
+sign() {
+  { pad 0x5c; { pad 0x36; cat; } | openssl dgst -sha256 -binary; } | openssl dgst -sha256 -binary | base64
+}
+
+# Reads the body.
+is_genuine() {
+  local sent=${headers[webhook-timestamp]} length=${headers[content-length]:-0} name expected signatures given
+  [[ $length =~ ^[0-9]{1,7}$ ]] || return 1
+  expected=v1,$({
+    # Behind a proxy, put the host and the path of the task's URL here.
+    printf '%s\n' xcron-v1 "$method" "${headers[host]}" "$target" "${headers[webhook-id]}" "$sent"
+    printf '%s\n' "${!headers[@]}" | grep '^x-xcron-' | grep -vx x-xcron-signature | sort |
+      while read -r name; do printf '%s:%s\n' "$name" "${headers[$name]}"; done
+    echo
+    head -c "$length"
+  } | sign)
+  [[ ${#key[@]} -ge 24 && $sent =~ ^[1-9][0-9]{0,11}$ ]] || return 1
+  ((EPOCHSECONDS - sent <= 300 && sent - EPOCHSECONDS <= 300)) || return 1
+
+  # Both sides are signed again, so that the time of the comparison tells nothing.
+  read -ra signatures <<<"${headers[x-xcron-signature]}"
+  for given in "${signatures[@]:0:8}"; do
+    [ "$(sign <<<"$given")" = "$(sign <<<"$expected")" ] && return 0
+  done
+  return 1
+}
+
+read -ra key < <(base64 -d <<<"${WEBHOOK_SECRET#whsec_}" | od -An -v -tu1 -w64)
+read -r method target _
+declare -A headers
+while IFS=$': \r' read -r name value && [ -n "$name" ]; do
+  if [[ $name =~ ^[A-Za-z0-9-]+$ ]]; then headers[${name,,}]=${value%$'\r'}; fi
+done
+run=${headers[webhook-id]} token=${headers[x-xcron-report-token]} batches=${target##*=}
+
+if ! is_genuine; then
+  status='401 Unauthorized'
+elif [ "${headers[x-xcron-test]}" = true ]; then
+  status='200 OK'
+elif [[ $run =~ ^[0-9-]+$ && $token =~ ^[A-Za-z0-9._-]+$ && $batches =~ ^[0-9]+$ ]]; then
   status='202 Accepted'
   if mkdir "state/$token.seen" 2>/dev/null; then work </dev/null >&2 & fi
+else
+  status='400 Bad Request'
 fi
 printf 'HTTP/1.1 %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n' "$status"

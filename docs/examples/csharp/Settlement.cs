@@ -65,8 +65,6 @@ internal sealed class Settlement(Database db)
     /// <summary>A retry books what is left. If two workers meet, the primary key stops the second one.</summary>
     private string Book(XCronRun run, string kind, string period, string amount, CancellationToken stop)
     {
-        if (run.IsTest)
-            return "a test books nothing";
         var batches = db.Amounts(
             $"""
             SELECT merchant, {amount}

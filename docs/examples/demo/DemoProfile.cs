@@ -9,11 +9,12 @@ namespace Demo;
 /// </summary>
 internal static class DemoProfile
 {
-    private const string Usage = "usage: demo [--api http://127.0.0.1:8000] [--key API-KEY] [--port 9101]";
+    private const string Usage =
+        "usage: demo [--api http://127.0.0.1:8000] [--port 9101]. Put an API key into XCRON_API_KEY.";
 
     public static async Task<int> Main(string[] arguments)
     {
-        var (api, key, port) = ("http://127.0.0.1:8000", "", 9101);
+        var (api, key, port) = ("http://127.0.0.1:8000", Environment.GetEnvironmentVariable("XCRON_API_KEY"), 9101);
         for (var i = 0; i < arguments.Length; i += 2)
         {
             switch (arguments[i], arguments.ElementAtOrDefault(i + 1))
@@ -33,7 +34,7 @@ internal static class DemoProfile
         }
 
         using var client = new HttpClient { BaseAddress = new Uri(api) };
-        if (key.Length > 0)
+        if (!string.IsNullOrEmpty(key))
             client.DefaultRequestHeaders.Add("X-Api-Key", key);
         using var stop = new CancellationTokenSource();
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

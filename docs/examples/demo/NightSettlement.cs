@@ -32,6 +32,8 @@ internal sealed class NightSettlement(DemoApi api)
     public Task AcceptAsync(HttpContext context)
     {
         var headers = context.Request.Headers;
+        if (headers["X-Xcron-Test"] == "true")
+            return Task.CompletedTask;
         _jobs.Writer.TryWrite(new Job(
             Array.FindIndex(Steps, step => step.Name == headers["X-Xcron-Task-Name"]),
             headers["X-Xcron-Run-Id"].ToString(),

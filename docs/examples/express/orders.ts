@@ -12,6 +12,7 @@ const paySeconds = Number(process.env.PAY_SECONDS || 1800)
 const nodes = (process.env.XCRON_NODES || 'http://localhost:8000').split(' ')
 const apiKey = process.env.XCRON_API_KEY
 const callbackUrl = process.env.CALLBACK_URL || `http://localhost:${port}`
+const cancelUrl = new URL(`${callbackUrl}/xcron/cancel`)
 const secret = Buffer.from((process.env.WEBHOOK_SECRET ?? '').replace('whsec_', ''), 'base64')
 if (secret.length < 24) throw new Error('Set WEBHOOK_SECRET to the secret with which xcron signs.')
 if (!Number.isInteger(paySeconds)) throw new Error('PAY_SECONDS must be a whole number, such as 1800.')
@@ -35,9 +36,14 @@ function cancel(order: Order): void {
 function isGenuine(request: Request, body: Buffer): boolean {
   const sent = request.get('webhook-timestamp')
   const isRecent = Math.abs(now() - Number(sent)) <= 300
-  const hmac = createHmac('sha256', secret).update(`${request.get('webhook-id')}.${sent}.`).update(body)
+  const names = Object.keys(request.headers).filter(name => name.startsWith('x-xcron-') && name !== 'x-xcron-signature')
+
+  // The URL is that of the task, because a proxy may have changed the host and the path of the request.
+  const lines = ['xcron-v1', 'POST', cancelUrl.host, cancelUrl.pathname, request.get('webhook-id'), sent]
+  const head = [...lines, ...names.sort().map(name => `${name}:${request.get(name)}`), '', ''].join('\n')
+  const hmac = createHmac('sha256', secret).update(head).update(body)
   const expected = Buffer.from(`v1,${hmac.digest('base64')}`)
-  return isRecent && (request.get('webhook-signature') ?? '').split(' ').map(given => Buffer.from(given))
+  return isRecent && (request.get('x-xcron-signature') ?? '').split(' ').map(given => Buffer.from(given))
     .some(given => given.length === expected.length && timingSafeEqual(given, expected))
 }
 
@@ -45,7 +51,7 @@ function isGenuine(request: Request, body: Buffer): boolean {
 async function createTasks(node: string, orders: Order[]): Promise<void> {
   const tasks = orders.map(({ id, expires }) => ({
     name: `order/${id}/cancel`, type: 2, format: String(expires), if_past: 'run', retry: { for: '24h' },
-    callback: { url: `${callbackUrl}/xcron/cancel`, body: { id, expires } },
+    callback: { url: cancelUrl.href, body: { id, expires } },
   }))
   const response = await fetch(`${node}/xcron/createTasks`, {
     method: 'POST',
@@ -86,7 +92,7 @@ const app = express()
 app.post('/xcron/cancel', express.raw({ type: '*/*' }), (request, response) => {
   const body: unknown = request.body
   if (!Buffer.isBuffer(body) || !isGenuine(request, body)) return response.sendStatus(401)
-  cancel(JSON.parse(body.toString()) as Order)
+  if (request.get('x-xcron-test') !== 'true') cancel(JSON.parse(body.toString()) as Order)
   return response.sendStatus(200)
 })
 app.use(express.json())

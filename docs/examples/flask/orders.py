@@ -11,6 +11,7 @@ import uuid
 from contextlib import closing
 from typing import NamedTuple
 from urllib.error import HTTPError
+from urllib.parse import urlsplit
 from urllib.request import Request, urlopen
 
 from flask import Flask, abort, request
@@ -20,6 +21,7 @@ PAY_SECONDS = int(os.getenv("PAY_SECONDS") or 1800)
 NODES = (os.getenv("XCRON_NODES") or "http://localhost:8000").split()
 API_KEY = os.getenv("XCRON_API_KEY")
 CALLBACK_URL = os.getenv("CALLBACK_URL") or f"http://localhost:{PORT}"
+CANCEL_URL = urlsplit(f"{CALLBACK_URL}/xcron/cancel")
 DATABASE = os.getenv("DATABASE") or "shop.db"
 SECRET = base64.b64decode(os.getenv("WEBHOOK_SECRET", "").removeprefix("whsec_"))
 if len(SECRET) < 24:
@@ -53,8 +55,14 @@ def is_genuine(body: bytes) -> bool:
     run, sent = request.headers.get("webhook-id", ""), request.headers.get("webhook-timestamp", "")
     if not sent.isdecimal() or abs(time.time() - float(sent)) > 300:
         return False
-    expected = b"v1," + base64.b64encode(hmac.digest(SECRET, f"{run}.{sent}.".encode() + body, "sha256"))
-    signatures = request.headers.get("webhook-signature", "").encode().split()
+
+    # The URL is that of the task, because a proxy may have changed the host and the path of the request.
+    host = CANCEL_URL.netloc.lower().removesuffix(":443" if CANCEL_URL.scheme == "https" else ":80")
+    lines = ["xcron-v1", "POST", host, CANCEL_URL.path, run, sent]
+    names = sorted({name.lower() for name in request.headers.keys()} - {"x-xcron-signature"})
+    lines += [f"{name}:{request.headers[name]}" for name in names if name.startswith("x-xcron-")]
+    expected = b"v1," + base64.b64encode(hmac.digest(SECRET, "\n".join([*lines, "", ""]).encode() + body, "sha256"))
+    signatures = request.headers.get("X-Xcron-Signature", "").encode().split()
     return any(hmac.compare_digest(given, expected) for given in signatures)
 
 
@@ -62,7 +70,7 @@ def create_tasks(node: str, orders: list[Order]) -> None:
     """The name and the fixed time make it safe to send a task twice, also from two instances."""
     tasks = [{
         "name": f"order/{order.id}/cancel", "type": 2, "format": str(order.expires), "if_past": "run",
-        "retry": {"for": "24h"}, "callback": {"url": f"{CALLBACK_URL}/xcron/cancel", "body": order._asdict()},
+        "retry": {"for": "24h"}, "callback": {"url": CANCEL_URL.geturl(), "body": order._asdict()},
     } for order in orders]
     call = Request(f"{node}/xcron/createTasks", json.dumps({"tasks": tasks}).encode())
     call.add_header("Content-Type", "application/json")
@@ -110,7 +118,8 @@ def receive() -> str:
     body = request.get_data()
     if not is_genuine(body):
         abort(401)
-    cancel(Order(**json.loads(body)))
+    if request.headers.get("X-Xcron-Test") != "true":
+        cancel(Order(**json.loads(body)))
     return "OK"
 
 
