@@ -142,11 +142,18 @@ internal sealed partial class PackageTests
         await File.WriteAllTextAsync(Path.Combine(project, "guide.csproj"), Project(Feed), cancellation);
 
         await RunAsync(project, "build", "-o", "out", "-warnaserror");
+        await File.WriteAllTextAsync(Path.Combine(project, "backup.tmp"), "left by a failure", cancellation);
 
         var addresses = Enumerable.Range(0, 6).Select(static _ => FreePorts.NextAddress());
         Assert.That(
             await RunAsync(project, ["out/guide.dll", .. addresses]),
             Does.Contain("TrueTrue").And.Contain("shared: 15").And.Contain("restored: 30"));
+        if (!OperatingSystem.IsWindows())
+        {
+            Assert.That(
+                File.GetUnixFileMode(Path.Combine(project, "backup")),
+                Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        }
     }
 
     [Test]
