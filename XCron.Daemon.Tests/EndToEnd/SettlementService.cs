@@ -57,7 +57,7 @@ internal sealed class SettlementService : IAsyncDisposable
         var addresses = string.Join(' ', nodes.Select(static node => node.HttpAddress));
         foreach (var (index, worker) in service._workers.Index())
         {
-            var source = DocumentedCodeTests.Example("worker.py")
+            var source = DocumentedCodeTests.Example("worker.py").Replace(" or 3)", " or 1)", StringComparison.Ordinal)
                 .Replace("9003", $"{worker.Ports.Http}", StringComparison.Ordinal);
             var work = $"urlopen('{service.Url}/bank?worker={index}&run=' + run).close()";
             worker.Program = ["python3", "-c", Regex.Replace(source, @"print\(.*\s+time.sleep\(1\)", work)];
@@ -138,11 +138,10 @@ internal sealed class SettlementService : IAsyncDisposable
             worker = _workers[_requests++ % _workers.Length];
         }
 
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"{worker.HttpAddress}/?batches=1");
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"{worker.HttpAddress}{callback.Path}");
         request.Content = new StringContent("{}");
-        string[] headers = ["webhook-id", "webhook-timestamp", "webhook-signature", "X-Xcron-Report-Token"];
-        foreach (var header in headers)
-            request.Headers.Add(header, $"{callback.Headers[header]}");
+        foreach (var (header, value) in callback.Headers)
+            request.Headers.TryAddWithoutValidation(header, $"{value}");
         try
         {
             using var response = await _http.SendAsync(request);
