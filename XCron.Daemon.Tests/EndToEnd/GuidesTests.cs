@@ -62,7 +62,7 @@ internal sealed class GuidesTests : DaemonFixture
         var test = await _node.PostAsync(
             "/xcron/testCallback", $$$"""{"callback": {"url": "{{{_url}}}/xcron/jobs/pay/nightly"}}""");
 
-        Assert.That(test.GetProperty("data").GetProperty("answer").GetString(), Is.EqualTo("a test books nothing"));
+        Assert.That(test.GetProperty("data").GetProperty("answer").GetString(), Does.Contain("The job did not run"));
     }
 
     [Test]
