@@ -47,6 +47,21 @@ internal sealed class SafeDefaultsTests
         }
     }
 
+    [TestCase("/jobs/plain", "ok")]
+    [TestCase("/jobs/tried", "failed")]
+    public async Task Expect_judges_only_a_test_that_the_job_has_answered(string path, string status)
+    {
+        await using var shop = new Shop(_server, set: null);
+        shop.Jobs.MapPost("/plain", shop.Receive);
+        shop.Jobs.MapPost("/tried", shop.Receive).AcceptTests();
+        await shop.Application.StartAsync();
+
+        var test = await _server.PostAsync(
+            "/xcron/testCallback", $$"""{"callback": {"url": "{{shop.Url}}{{path}}", "expect": "OK"} }""");
+
+        Assert.That(test.GetProperty("data").Text("status"), Is.EqualTo(status));
+    }
+
     [Test]
     public async Task A_test_with_a_wrong_signature_is_refused()
     {

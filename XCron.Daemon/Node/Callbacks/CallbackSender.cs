@@ -229,7 +229,8 @@ internal sealed class CallbackSender(
         CancellationToken attempt, CancellationToken stopping)
     {
         var isSuccess = answer.IsOk && response.IsSuccessStatusCode;
-        var isExpecting = isSuccess && definition is { Expect.IsEmpty: false };
+        var isExpecting = isSuccess && definition is { Expect.IsEmpty: false }
+            && !TestMark.IsSkipped(definition, response);
         var shownBytes = keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
         var keptBytes = isExpecting ? ResponseBody.MaxBytes : shownBytes;
         var body = await ResponseBody.ReadAsync(response, keptBytes, attempt);

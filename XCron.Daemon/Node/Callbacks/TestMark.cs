@@ -11,6 +11,11 @@ internal static class TestMark
 {
     public const string Header = "X-Xcron-Test";
 
+    /// <summary>Whether a client has answered a test in place of its job, so that expect cannot apply.</summary>
+    public static bool IsSkipped(TaskDefinition definition, HttpResponseMessage response) =>
+        CallbackRequest.HasHeader(definition, Header)
+        && response.Headers.NonValidated.TryGetValues(Header, out var values) && values.Contains("skipped");
+
     /// <summary>Returns a copy with the header, or the definition itself if the asking node has added it.</summary>
     public static TaskDefinition AddTo(TaskDefinition definition) => CallbackRequest.HasHeader(definition, Header)
         ? definition
