@@ -59,10 +59,9 @@ internal sealed class LockedClusterTests : KeyedDaemons
         var file = Path.GetTempFileName();
         try
         {
-            await Daemons.StartThreeAsync(
-                _ => ["--peer.shared_secret_file", file], prepare: static (daemon, _) => WithKey(daemon));
+            await Daemons.StartThreeAsync(_ => ["--conf", file], prepare: static (daemon, _) => WithKey(daemon));
 
-            await File.WriteAllTextAsync(file, "a long random text");
+            await File.WriteAllTextAsync(file, "peer.shared_secret = 'a long random text'");
             foreach (var daemon in Daemons.All)
                 await UntilLogHasAsync(daemon, "Changed: [peer] shared_secret");
 

@@ -13,6 +13,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 internal sealed class MailTests : DaemonFixture
 {
     private const string Login = "xcron@example.com:p%40ss%2Fword";
+    private const string WithoutAuthority = "--callback.ca=";
 
     private readonly int _port = FreePorts.Take(1)[0];
     private DirectoryInfo _folder = null!;
@@ -64,7 +65,7 @@ internal sealed class MailTests : DaemonFixture
     }
 
     [TestCase("plain", Login, "--env=test", "STARTTLS")]
-    [TestCase("starttls", Login, "--callback.ca=", "certificate is not accepted: its authority is unknown")]
+    [TestCase("starttls", Login, WithoutAuthority, "certificate is not accepted: its authority is unknown")]
     [TestCase("starttls", "xcron@example.com:wrong-password", "--env=test", "the user or the password is refused")]
     [TestCase("starttls", Login, "--callback.deny=127.0.0.0/8", "address 127.0.0.1 is not allowed")]
     public async Task A_test_says_why_no_mail_is_sent(string security, string login, string option, string error)
@@ -72,7 +73,8 @@ internal sealed class MailTests : DaemonFixture
         await using var server = await StartServerAsync(security);
         var node = await Daemons.StartOneAsync(
             ["--alerts.to", $"smtp://{login}@127.0.0.1:{_port}?to=ops@example.com", option],
-            daemon => daemon.Environment["XCRON_CALLBACK__CA"] = _authority.AuthorityPath);
+            daemon => daemon.Environment["XCRON_CALLBACK__CA"] =
+                option == WithoutAuthority ? null : _authority.AuthorityPath);
 
         var answer = $"{await node.PostAsync("/xcron/testAlert", "{}")}";
 

@@ -113,16 +113,16 @@ internal sealed class OperatorTests : DaemonFixture
     }
 
     [Test]
-    public async Task An_empty_variable_that_switches_off_the_keys_is_a_problem()
+    public async Task An_empty_variable_that_would_switch_off_the_keys_stops_the_start()
     {
         await File.WriteAllTextAsync(PathOf("keys.toml"), $"auth.api_keys = ['admin:sha256:{new string('0', 64)}']");
+        var node = Daemons.Add("--conf", PathOf("keys.toml"));
+        node.Environment["XCRON_AUTH__API_KEYS"] = "";
 
-        var node = await Daemons.StartOneAsync(
-            ["--conf", PathOf("keys.toml")], static one => one.Environment["XCRON_AUTH__API_KEYS"] = "");
+        node.Start();
 
-        var problem = (await node.GetAsync("/xcron/status")).GetProperty("data").GetProperty("problems")[0];
-        Assert.That($"{problem}", Does.Contain("keys_switched_off").And.Contain("XCRON_AUTH__API_KEYS"));
-        Assert.That(node.Output, Does.Contain("XCRON_AUTH__API_KEYS is empty"));
+        Assert.That(await node.WaitForExitAsync(Eventually.Limit), Is.EqualTo(2));
+        Assert.That(node.Output, Does.Contain("XCRON_AUTH__API_KEYS: is empty"));
     }
 
     [Test]

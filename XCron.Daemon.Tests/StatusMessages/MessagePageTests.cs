@@ -91,7 +91,7 @@ internal sealed class MessagePageTests
         Of("no_leader"), Of("node_down"), Of("member_gone"), Of("member_gone", Findings.NotDown),
         Of("member_gone", Findings.HoldsLostChanges),
         Of("node_not_ready", "the disk hangs: writes to the log do not finish"), Of("node_not_ready", name: null),
-        Of("node_cloned", "10.0.0.9"), Of("keys_switched_off", "XCRON_AUTH__API_KEYS"),
+        Of("node_cloned", "10.0.0.9"),
         Of("keys_missing"), Of("peer_port_open"), Of("peer_port_open", name: null),
         Of("addresses_refused", "10.0.0.7, 10.0.0.9"),
         Of("stranger", "node 5c1e of another cluster"),

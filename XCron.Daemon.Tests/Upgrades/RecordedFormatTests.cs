@@ -18,6 +18,9 @@ internal sealed class RecordedFormatTests : DaemonFixture
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
+    /// <summary>Fields that nodes only told each other, and never stored. Their numbers are reserved.</summary>
+    private static readonly string[] Retired = ["keysEmptiedBy"];
+
     private static IEnumerable<string> Messages => Files("messages-*.txt");
 
     private static IEnumerable<string> Directories => Files("data-*.zip").Except([Unreleased]);
@@ -156,7 +159,7 @@ internal sealed class RecordedFormatTests : DaemonFixture
     {
         if (then.ValueKind == JsonValueKind.Object && now.ValueKind == JsonValueKind.Object)
         {
-            foreach (var field in then.EnumerateObject())
+            foreach (var field in then.EnumerateObject().Where(static field => !Retired.Contains(field.Name)))
             {
                 Assert.That(now.TryGetProperty(field.Name, out var value), $"{path}.{field.Name} is gone");
                 if (value.ValueKind != JsonValueKind.Undefined)

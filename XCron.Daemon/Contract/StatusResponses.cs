@@ -257,9 +257,6 @@ internal static class FindingKinds
     /// <summary>With the member's address as name, and the IP address of the other process as detail.</summary>
     public const string NodeCloned = "node_cloned";
 
-    /// <summary>The empty variable in Detail overrides the API keys in the file of a member.</summary>
-    public const string KeysSwitchedOff = "keys_switched_off";
-
     /// <summary>With the name of a member that needs no key, although others do.</summary>
     public const string KeysMissing = "keys_missing";
 

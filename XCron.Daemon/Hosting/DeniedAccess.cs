@@ -2,26 +2,36 @@ using System.Runtime.InteropServices;
 
 namespace XCron.Daemon.Hosting;
 
-/// <summary>Says what to type if the node may not use its directory, as with a bind mount that root owns.</summary>
+/// <summary>Says what to type if the node may not use its files, as with a bind mount that root owns.</summary>
 internal static partial class DeniedAccess
 {
+    private static string WindowsUser => $@"{Environment.UserDomainName}\{Environment.UserName}";
+
     /// <summary>Returns the message of the failure, with advice if a right is missing.</summary>
-    public static string Explain(Exception failure, string directory)
+    public static string Explain(Exception failure, string directory) =>
+        failure is UnauthorizedAccessException || failure.InnerException is UnauthorizedAccessException
+            ? $"{failure.Message} {AdviceForDirectory(directory)}"
+            : failure.Message;
+
+    public static string AdviceForDirectory(string directory)
     {
-        if (failure is not UnauthorizedAccessException && failure.InnerException is not UnauthorizedAccessException)
-            return failure.Message;
         if (OperatingSystem.IsWindows())
         {
-            var user = $@"{Environment.UserDomainName}\{Environment.UserName}";
-            return $"{failure.Message} xcron runs as {user}. To give it its directory, run as administrator: "
-                + $"icacls \"{directory}\" /grant \"{user}:(OI)(CI)F\" /T";
+            return $"xcron runs as {WindowsUser}. To give it its directory, run as administrator: "
+                + $"icacls \"{directory}\" /grant \"{WindowsUser}:(OI)(CI)F\" /T";
         }
 
         var isInContainer = Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true";
-        return $"{failure.Message} xcron runs as user {UserId()}, who must own {directory}. "
+        return $"xcron runs as user {UserId()}, who must own {directory}. "
             + (isInContainer ? "If that is a folder of the host, run there" : "Run")
             + $": sudo chown -R {UserId()}:{GroupId()} {(isInContainer ? "FOLDER" : $"'{directory}'")}";
     }
+
+    /// <summary>For a file with secrets. It also fits an operator who has only forgotten sudo.</summary>
+    public static string AdviceForFile(string path) => OperatingSystem.IsWindows()
+        ? $"If the node is to run as {WindowsUser}, run as administrator: icacls \"{path}\" /grant \"{WindowsUser}:R\""
+        : $"If the node is to run as user {UserId()}, let that user enter its folder, and run: sudo chown {UserId()} "
+            + $"'{path}'";
 
     [LibraryImport("libc", EntryPoint = "geteuid")]
     private static partial uint UserId();

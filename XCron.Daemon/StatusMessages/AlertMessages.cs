@@ -122,8 +122,6 @@ internal static class AlertMessages
             FindingKinds.RunsLate =>
                 new($"Node {name} sent runs late, and is on time again", $"节点 {name} 的执行曾经迟到，现已恢复准时"),
             FindingKinds.MemberGone => new($"Node {name} is back", $"节点 {name} 已恢复"),
-            FindingKinds.KeysSwitchedOff =>
-                new($"No variable switches off the API keys of node {name} now", $"节点 {name} 的 API 密钥不再被环境变量关闭"),
             FindingKinds.NodeCloned => new($"No other process claims to be node {name}", $"已没有其他进程自称是节点 {name}"),
             FindingKinds.DiskNearlyFull => new($"Node {name} has space on its disk again", $"节点 {name} 的磁盘空间已恢复"),
             FindingKinds.NodeCannotReach => new($"Node {name} can reach its services again", $"节点 {name} 不再有无法访问的服务"),

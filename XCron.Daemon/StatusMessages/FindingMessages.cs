@@ -88,16 +88,6 @@ internal static class FindingMessages
                     NextActions.FixNode,
                     "If its machine is a clone, stop xcron there. If it is the real node, open its peer port.",
                     "如果那台机器是克隆出来的，请停止其上的 xcron；如果它就是该节点，请开放它的节点间通信端口。"),
-            FindingKinds.KeysSwitchedOff => Say(
-                    $"An empty variable switches off the API keys of node {name}", $"一个空的环境变量关闭了节点 {name} 的 API 密钥",
-                    new(
-                        $"{found.Detail} overrides the keys in its file. Unless it has a sign-in, every client that "
-                            + "may call it is an admin.",
-                        $"{found.Detail} 覆盖了配置文件中的密钥。如果没有配置登录，能调用它的客户端都是管理员。"))
-                .Advise(
-                    NextActions.Configure,
-                    "Remove the variable, and restart the node. If you want no keys, remove them from the file.",
-                    "请去掉这个变量，然后重启节点。如果确实不需要密钥，请把它们从文件中删除。"),
             FindingKinds.KeysMissing => OfMissingKeys(name),
             FindingKinds.SettingsDiffer when found.Detail == Findings.NoKeys => OfMissingKeys(name),
             FindingKinds.PeerPortOpen => OfOpenPeerPort(name),

@@ -4,8 +4,6 @@ namespace XCron.Daemon.Tests.Hosting.Configuration;
 
 internal sealed class CommonMistakeTests
 {
-    [TestCase("alerts.to = ['https://a.test/']", "XCRON_ALERTS__TO=", "XCRON_ALERTS__TO is empty")]
-    [TestCase("backup.to = 'backups'", "XCRON_BACKUP__TO= ", "XCRON_BACKUP__TO is empty")]
     [TestCase("default_timezone = 'Asia/Shanghai'", "XCRON_DEFAULT_TIMEZONE=", "XCRON_DEFAULT_TIMEZONE is empty")]
     [TestCase("", "XCRON_RAFT_DIR='/data'", "XCRON_RAFT_DIR has quotes")]
     [TestCase("history.keep = 30", "A=", "[history] keep is only 30 seconds")]

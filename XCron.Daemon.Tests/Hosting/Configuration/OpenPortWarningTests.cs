@@ -32,21 +32,6 @@ internal sealed class OpenPortWarningTests
         Assert.That(WarningsOf(configuration), Is.Empty);
     }
 
-    [TestCase("", ExpectedResult = true)]
-    [TestCase(" \r\n\n", ExpectedResult = true)]
-    [TestCase("a long random text\n", ExpectedResult = false)]
-    public bool The_check_warns_of_an_empty_file_for_the_secret(string content)
-    {
-        var path = Path.GetTempFileName();
-        File.WriteAllText(path, content);
-        using var configuration = new LoadedConfiguration().WithFile($"peer.shared_secret_file = '{path}'");
-
-        var warnings = WarningsOf(configuration);
-
-        File.Delete(path);
-        return warnings.Contains($"shared_secret_file {path} is empty", StringComparison.Ordinal);
-    }
-
     private static string WarningsOf(LoadedConfiguration configuration)
     {
         var lines = ((ConfigurationOutcome.Print)configuration.Load("--check-conf")).Text.Split('\n');

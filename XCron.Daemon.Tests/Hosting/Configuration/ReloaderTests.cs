@@ -29,6 +29,32 @@ internal sealed class ReloaderTests : IDisposable
         Assert.That(_reloader.HasSucceeded, Is.False);
     }
 
+    [TestCase("")]
+    [TestCase("\"\"\n")]
+    public void A_secret_file_that_becomes_empty_changes_nothing(string content)
+    {
+        _files.WithFile("first", "secret");
+        Start("peer.shared_secret_file = 'secret'");
+
+        _files.WithFile(content, "secret");
+        Look(2);
+
+        Assert.That(_reloader.Current.Options.SharedSecrets, Is.EqualTo(["first"]));
+        Assert.That(_log.Single(), Does.Contain("\"secret\" has no secret"));
+    }
+
+    [Test]
+    public void New_keys_that_an_empty_variable_would_switch_off_are_refused()
+    {
+        _files.WithVariable("XCRON_AUTH__API_KEYS", "");
+        Start(Signing);
+
+        Change(Signing + Keys("a"));
+
+        Assert.That((_applied.Count, _reloader.HasSucceeded), Is.EqualTo((0, false)));
+        Assert.That(_log.Single(), Does.Contain("XCRON_AUTH__API_KEYS: is empty"));
+    }
+
     [Test]
     public void A_file_is_applied_once_when_it_has_stopped_changing()
     {

@@ -1,7 +1,9 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;
 
@@ -58,6 +60,21 @@ internal sealed class FindingDetectorTests
         var problem = new Finding { Kind = FindingKinds.NodeNotReady, Name = "a:1", CausedBy = cause };
 
         return await OpenAfterMinutesAsync(problem) is not null;
+    }
+
+    [Test]
+    public async Task A_stored_incident_of_a_kind_that_no_longer_exists_is_ended_with_a_message()
+    {
+        Start(ClusterVersions.Newest);
+        var former = new Finding { Kind = "keys_switched_off", Name = "a:1", Detail = "XCRON_AUTH__API_KEYS" };
+        _log.Apply(FindingDetector.ReadingOf(former).Encode(_clock.NowMs));
+        var stored = _log.Tasks.OpenIncidents.Single().ToFinding();
+
+        var open = await OpenAfterMinutesAsync(new() { Kind = FindingKinds.NodeNotReady, CausedBy = "member_gone" });
+
+        var end = AlertMessages.OfEnd(stored with { Since = new(_clock.NowMs) }, isRemoved: false, Zone.Utc);
+        Assert.That(open, Is.Null);
+        Assert.That(end.Title.English, Is.EqualTo("This has ended: keys_switched_off: a:1 XCRON_AUTH__API_KEYS"));
     }
 
     private void Start(ClusterVersion version)

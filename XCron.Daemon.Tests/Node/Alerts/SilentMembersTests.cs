@@ -17,7 +17,6 @@ internal sealed class SilentMembersTests
 
     [TestCase("certificate_expiring", "b", ExpectedResult = true)]
     [TestCase("certificate_expiring", "a", ExpectedResult = false)]
-    [TestCase("keys_switched_off", "b", ExpectedResult = true)]
     [TestCase("clock_wrong", "b", ExpectedResult = true)]
     [TestCase("node_not_ready", "b", ExpectedResult = true)]
     [TestCase("second_cluster", "b", ExpectedResult = true)]

@@ -132,9 +132,6 @@ internal sealed record MemberFigures
     /// <summary>Whether it would form a cluster of its own after the loss of its disk.</summary>
     public bool NamesNoPeers { get; init; }
 
-    /// <summary>The empty environment variable that overrides the API keys in its configuration, or null.</summary>
-    public string? KeysEmptiedBy { get; init; }
-
     /// <summary>Whether its clients need a key or a token.</summary>
     public bool? IsApiGuarded { get; init; }
 

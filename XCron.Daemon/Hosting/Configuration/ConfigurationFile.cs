@@ -39,13 +39,10 @@ internal sealed record ConfigurationFile(string? Name, string Text = "", string?
     public static ConfigurationFile Read(ProcessEnvironment environment, string name, string? namedBy)
     {
         var path = Path.Combine(environment.WorkingDirectory, name);
-        if (!File.Exists(path))
-        {
-            return namedBy is null
-                ? new(Name: null)
-                : Wrong($"{namedBy}: the file {ValueMistakes.Quote(name)} does not exist.");
-        }
+        if (Directory.Exists(path))
+            return Wrong($"{name}: is a folder; must be a file.");
 
+        // File.Exists is also false if this user may not look. A node would then start without the keys of its file.
         try
         {
             using var stream = File.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
@@ -58,9 +55,22 @@ internal sealed record ConfigurationFile(string? Name, string Text = "", string?
             using var reader = new StreamReader(stream, Utf8);
             return new(name, reader.ReadToEnd()) { IsPipe = !stream.CanSeek };
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (IOException missing) when (missing is FileNotFoundException or DirectoryNotFoundException
+            && !File.Exists(path))
         {
-            return Wrong($"{name}: cannot be read: {exception.Message}");
+            return namedBy is null
+                ? new(Name: null)
+                : Wrong($"{namedBy}: the file {ValueMistakes.Quote(name)} does not exist.");
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return Wrong($"{name}: cannot be read. {DeniedAccess.AdviceForFile(path)}");
+        }
+        catch (IOException failure)
+        {
+            return Wrong(ValueMistakes.LooksSecret(name)
+                ? $"{namedBy}: must be the name of a file."
+                : $"{name}: cannot be read: {failure.Message}");
         }
         catch (DecoderFallbackException)
         {

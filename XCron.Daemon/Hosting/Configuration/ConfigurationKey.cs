@@ -33,6 +33,8 @@ internal abstract class ConfigurationKey(string path, string doc)
     /// <summary>What a value must be. This text follows "must be ".</summary>
     public abstract string Expectation { get; }
 
+    public abstract object DefaultValue { get; }
+
     public abstract string DefaultToml { get; }
 
     public abstract Reading<object> Read(RawValue raw);
@@ -46,6 +48,8 @@ internal sealed class TypedKey<T>(string path, T defaultValue, ValueKind<T> kind
     public T Default { get; } = defaultValue;
 
     public override string Expectation => kind.Expectation;
+
+    public override object DefaultValue => Default;
 
     public override string DefaultToml => kind.Write(Default);
 

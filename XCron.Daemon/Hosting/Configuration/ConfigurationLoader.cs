@@ -69,6 +69,8 @@ internal static class ConfigurationLoader
         if (commandLine is { ProbePath: { } path, Errors.Count: 0 })
             return new ConfigurationOutcome.Probe(values.Get(Settings.Bind), values.Get(Settings.MonitorPort), path);
         if (errors.Count == 0)
+            errors.AddRange(ProtectionRules.Broken(values));
+        if (errors.Count == 0)
             errors.AddRange(OptionsRules.Broken(values));
 
         // The command recover starts no node, so it skips the checks of the machine and of the backups.

@@ -35,15 +35,13 @@ internal sealed class ConfigurationValues
             return;
         }
 
-        var reading = key.Read(setting.Value);
-
-        // An earlier setting that has only repeated the default does not count as overridden.
-        var overrides = !IsDefault(key);
-        var slip = ValueMistakes.SlipOf(setting, overrides);
-
         // A reading has a requirement only if the value does not meet it.
-        if (reading.Requirement is null)
-            _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, overrides, slip);
+        var reading = key.Read(setting.Value);
+        var isEmpty = reading.Requirement is null && IsEmpty(reading.Value);
+        if (!isEmpty && ProtectionRules.Protects(key) && ValueMistakes.HasBlank(setting.Value))
+            _errors.Add($"{setting.Where}: {key.Label} {ValueMistakes.HasNoValue}. Remove it, or give it a value.");
+        else if (reading.Requirement is null)
+            Replace(key, setting, reading.Value);
         else if (ValueMistakes.CauseOf(key, setting) is { } cause)
             _errors.Add($"{setting.Where}: {key.Label} {cause}.");
         else if (key.IsSecret || !QuotesValues || ValueMistakes.LooksSecret($"{setting.Value}"))
@@ -86,6 +84,9 @@ internal sealed class ConfigurationValues
     /// <summary>Whether the key has a value that does not count, because a stronger source has the key too.</summary>
     public bool IsOverridden(ConfigurationKey key) => _written.GetValueOrDefault(key) is { Overrides: true };
 
+    /// <summary>If an empty variable or option has replaced a value, returns where that value was written.</summary>
+    public string? WhereEmptied(ConfigurationKey key) => _written.GetValueOrDefault(key)?.WhereEmptied;
+
     /// <summary>The mistake that a valid value from the environment probably has, such as its quotes.</summary>
     public Slip SlipOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Slip ?? Slip.None;
 
@@ -121,9 +122,27 @@ internal sealed class ConfigurationValues
             : $"; similar ones are {string.Join(", ", related)}. xcron help settings lists them all.";
     }
 
+    private static bool IsEmpty(object value) => value is "" or ICollection { Count: 0 };
+
+    private void Replace(ConfigurationKey key, Setting setting, object value)
+    {
+        string? whereEmptied = null;
+        if (setting.Origin != SettingOrigin.File && IsEmpty(value))
+        {
+            var former = _written.GetValueOrDefault(key);
+            whereEmptied = IsEmpty(former?.Value ?? key.DefaultValue) ? former?.WhereEmptied : WhereFirst(key);
+        }
+
+        // An earlier setting that has only repeated the default does not count as overridden.
+        var overrides = !IsDefault(key);
+        var slip = ValueMistakes.SlipOf(setting, overrides && whereEmptied is not null);
+        _written[key] = new(value, $"{setting.Value}", setting.Where, overrides, slip, whereEmptied);
+    }
+
     private bool IsDefault(ConfigurationKey key) => TextOf(key) == key.DefaultToml;
 
     private string TextOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Text ?? key.DefaultToml;
 
-    private sealed record Written(object Value, string Text, string Where, bool Overrides, Slip Slip = Slip.None);
+    private sealed record Written(
+        object Value, string Text, string Where, bool Overrides, Slip Slip = Slip.None, string? WhereEmptied = null);
 }

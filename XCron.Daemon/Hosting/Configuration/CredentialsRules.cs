@@ -91,6 +91,10 @@ internal sealed class CredentialsRules
         {
             Refuse(key, $"must be text of 1 to {MaxCharacters} printable characters");
         }
+        else if (key == "client_secret" && ValueMistakes.HasBlank(setting.Value))
+        {
+            Refuse(key, ValueMistakes.HasNoValue);
+        }
     }
 
     private OAuthClient? ReadClient()
@@ -124,8 +128,8 @@ internal sealed class CredentialsRules
         };
         try
         {
-            // This only checks that the secret can be read.
-            client.ReadSecret();
+            if (client.ReadSecret() is { } secret && ValueMistakes.HasBlank(RawValue.OfText(secret)))
+                Refuse("client_secret_file", ValueMistakes.HasNoValue);
         }
         catch (IOException)
         {

@@ -15,7 +15,7 @@ internal static class OptionsRules
     public static IEnumerable<string> Broken(ConfigurationValues values) =>
     [
         .. Timeouts(values), .. Sizes(values), .. Ports(values), .. Peers(values), .. Proxies(values), .. Keys(values),
-        .. OidcRules.Broken(values),
+        .. RequiredKeys(values), .. OidcRules.Broken(values),
     ];
 
     private static IEnumerable<string> Timeouts(ConfigurationValues values)
@@ -104,6 +104,14 @@ internal static class OptionsRules
         .Select(same => Sentence(values, [ApiKeys],
             $"api_keys has the key {same.First().Label} with different prefixes; a key can have only one, so create "
             + "a key for each prefix."));
+
+    private static IEnumerable<string> RequiredKeys(ConfigurationValues values)
+    {
+        if (values.Get(AuthRequired) && !values.HasItems(ApiKeys) && values.Get(OidcIssuer).Length == 0)
+            yield return Sentence(values, [AuthRequired],
+                "[auth] required is true, but there are neither api_keys nor [auth.oidc]; add one of them to the "
+                + "file. xcron init writes a file with keys.");
+    }
 
     private static bool IsLoopback(string host) => HostPort.TryParse(host, out var parsed) && parsed.IsLoopback;
 

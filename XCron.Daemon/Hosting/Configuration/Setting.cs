@@ -245,7 +245,7 @@ internal sealed partial class TomlSettings
             // A "${" that no name and "}" follow stays as it is.
             if (name is null)
                 return "${";
-            if (_variables.GetValueOrDefault(name) is null or "")
+            if (string.IsNullOrWhiteSpace(_variables.GetValueOrDefault(name)))
                 _errors.Add($"{At(value.Span)}: the variable {name} is empty. Set it, or write $${{ for a plain ${{.");
             return _variables.GetValueOrDefault(name, "");
         });

@@ -20,8 +20,6 @@ internal static class SettingWarnings
                 logger.SettingQuoted(key.Variable, key.Label);
         }
 
-        if (options.Get(Settings.SharedSecretFile) is [_, ..] file && options.SharedSecrets.Count == 0)
-            logger.SecretFileIsEmpty(file);
         LogKeylessAccess(options, logger);
 
         // A container may have the rules of another zone mounted over its file of UTC.

@@ -299,6 +299,10 @@ internal static class Settings
         + "trusted_networks can use the API.",
         isSecret: true, isReloadable: true);
 
+    public static readonly TypedKey<bool> AuthRequired = Add("auth.required", false, ValueKinds.Flag(),
+        "Whether the node refuses to start without api_keys or [auth.oidc]. Set it where somebody else writes the "
+        + "file, as the Helm chart does.");
+
     public static readonly TypedKey<string> LocalKeyFile = Add("auth.local_key_file", "", FilePath(),
         "A file into which this node writes a new admin key at each start, for the command line beside it. Name the "
         + "same file in XCRON_API_KEY_FILE. Only this node accepts the key, and only its user can read the file. "

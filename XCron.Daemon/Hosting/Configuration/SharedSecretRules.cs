@@ -10,13 +10,18 @@ internal static class SharedSecretRules
         if (file is null)
             return values.Get(SharedSecret);
 
-        var lines = file.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var reading = SharedSecret.Read(RawValue.OfList(Array.ConvertAll(lines, RawValue.OfText)));
+        var lines = file.Text.Split(
+            ['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var secrets = RawValue.OfList(Array.ConvertAll(lines, RawValue.OfText));
+        var reading = SharedSecret.Read(secrets);
         var where = values.WhereFirst(SharedSecretFile);
         if (values.HasItems(SharedSecret))
             errors.Add($"{where}: [peer] shared_secret_file and shared_secret are both given; use only one of them.");
         else if (file.Error is not null)
             errors.Add(file.Error);
+        else if (lines.Length == 0 || ValueMistakes.HasBlank(secrets))
+            errors.Add($"{where}: the file {ValueMistakes.Quote($"{file}")} has no secret, or a line without one. "
+                + "Write the secret of the cluster into it, or remove [peer] shared_secret_file.");
         else if (reading.Requirement is not null)
             errors.Add($"{where}: {file} must have one or two lines, each of at most 256 printable characters.");
         else

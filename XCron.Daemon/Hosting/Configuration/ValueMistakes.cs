@@ -19,6 +19,8 @@ internal static partial class ValueMistakes
 {
     public const string HasPem = "has the content of a PEM file. xcron takes only the name of such a file";
 
+    public const string HasNoValue = "has no value, only blanks, commas, quotes or brackets";
+
     private const string PemStart = "-----BEGIN";
 
     private const string Escapes = "has a password with a character that must be escaped. Write / as %2F, # as %23, "
@@ -32,6 +34,13 @@ internal static partial class ValueMistakes
         { Value.Text: ['"', .., '"'] or ['\'', .., '\''] } => Slip.Quoted,
         _ => Slip.None,
     };
+
+    /// <summary>
+    /// Whether the value, or an item of a list in the file, is only what a script or a template puts around a value
+    /// that is missing. As a password, anybody could guess it.
+    /// </summary>
+    public static bool HasBlank(RawValue value) =>
+        value.Text is { } text ? Blank().IsMatch(text) : value.Items?.Any(HasBlank) == true;
 
     /// <summary>Whether a message must not quote this value, whatever key it stands under.</summary>
     public static bool LooksSecret(string written) => SignOfSecret().IsMatch(written);
@@ -74,6 +83,10 @@ internal static partial class ValueMistakes
         RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.Singleline
         | RegexOptions.CultureInvariant)]
     private static partial Regex SignOfSecret();
+
+    /// <summary>The category Cf has the byte order mark and the other invisible characters.</summary>
+    [GeneratedRegex(@"\A[\s\p{Cf},""'\[\]]*\z")]
+    private static partial Regex Blank();
 
     [GeneratedRegex(@"^(\w+\+)?https?://[^/?#]*@")]
     private static partial Regex WebAddressWithUser();

@@ -73,12 +73,6 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether other nodes may need to reach this one. False for a single node on the loopback.</summary>
     public bool MustBeReachable => IsMeantForMany || !ListensOnLoopback;
 
-    /// <summary>
-    /// If an environment variable is set to nothing, and so switches off the API keys of the file, this is its name.
-    /// Otherwise "".
-    /// </summary>
-    public string KeysEmptiedBy => SlipOf(Settings.ApiKeys) == Slip.Empty ? Settings.ApiKeys.Variable : "";
-
     /// <summary>The likely mistake in the environment variable of a setting, such as quotes around it.</summary>
     public Slip SlipOf(ConfigurationKey key) => _values.SlipOf(key);
 

@@ -14,9 +14,8 @@ internal sealed class SilentMembers(ITaskReader tasks, INodeFigures figures)
     /// <summary>Whether nobody can tell now if this reported problem has ended.</summary>
     public bool MayHide(Finding reported) => reported.Kind switch
     {
-        FindingKinds.CertificateExpiring or FindingKinds.KeysSwitchedOff or FindingKinds.ClockWrong
-            or FindingKinds.NodeNotReady or FindingKinds.SecondCluster or FindingKinds.Stranger =>
-            IsSilent(reported.Name),
+        FindingKinds.CertificateExpiring or FindingKinds.ClockWrong or FindingKinds.NodeNotReady
+            or FindingKinds.SecondCluster or FindingKinds.Stranger => IsSilent(reported.Name),
         FindingKinds.LinkBroken => IsSilent(reported.Name) || IsSilent(reported.Peer),
         FindingKinds.WritesRefused => reported.Detail == Findings.OfDisk && IsSilent(reported.Name),
         FindingKinds.WritesFailing => reported.Name is null ? FindSilent().Any() : IsSilent(reported.Name),

@@ -82,10 +82,6 @@ internal static partial class DaemonTrace
         "Refused a call of {Path} from {Address}, which is not in [auth] trusted_networks")]
     public static partial void AddressRefused(this ILogger logger, string path, System.Net.IPAddress address);
 
-    [LoggerMessage(532, LogLevel.Warning,
-        "[peer] shared_secret_file {Path} is empty, so this node has no shared secret. Write the secret into it")]
-    public static partial void SecretFileIsEmpty(this ILogger logger, string path);
-
     [LoggerMessage(533, LogLevel.Information, "Node {Node} is a member at {Address}: {Note}")]
     public static partial void NodeArrived(this ILogger logger, NodeId node, string address, string note);
 

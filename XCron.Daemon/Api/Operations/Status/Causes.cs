@@ -88,10 +88,6 @@ internal static class Causes
         (FindingKinds.Stranger or FindingKinds.NodeNotReady, FindingKinds.NodeDown) => cause.Name == found.Name,
         (FindingKinds.NodeNotReady, FindingKinds.MemberGone) => cause.Name == found.Name,
         (FindingKinds.RunsLate, FindingKinds.QueueBacklog) => !found.RunningOut,
-
-        // Each node with this problem has a finding. The first stands for all, so the others become its consequences.
-        (FindingKinds.KeysSwitchedOff, FindingKinds.KeysSwitchedOff) => true,
-        (FindingKinds.KeysSwitchedOff, FindingKinds.KeysMissing) => cause.Name == found.Name,
         (FindingKinds.KeysMissing, FindingKinds.SettingsDiffer) => cause.Name == found.Name,
         (FindingKinds.NoLeader, FindingKinds.WritesFailing) => true,
 

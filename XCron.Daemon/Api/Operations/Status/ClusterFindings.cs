@@ -33,11 +33,6 @@ internal static class ClusterFindings
         where member.ClaimedFrom is not null
         select new Finding { Kind = FindingKinds.NodeCloned, Name = member.Host, Detail = member.ClaimedFrom };
 
-    public static IEnumerable<Finding> OfKeys(ClusterFigures cluster) =>
-        from member in cluster.Members
-        where member.KeysEmptiedBy is not null
-        select new Finding { Kind = FindingKinds.KeysSwitchedOff, Name = member.Host, Detail = member.KeysEmptiedBy };
-
     /// <summary>Finds the members whose API needs no key, although the API of another member does.</summary>
     public static IEnumerable<Finding> OfMissingKeys(ClusterFigures cluster)
     {

@@ -172,7 +172,7 @@ internal sealed class StatusOperation(
     private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster, IEnumerable<MemberFigures> writers)
     {
         var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))
-            .Concat(ClusterFindings.OfClones(cluster)).Concat(ClusterFindings.OfKeys(cluster))
+            .Concat(ClusterFindings.OfClones(cluster))
             .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs).Problems);
         return state.Guard is null ? all : all.Select(StoredFindings.ForTeams).OfType<Finding>();
     }
