@@ -2,8 +2,10 @@ using System.Net.Security;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
 using XCron.Raft.Cluster;
+using XCron.Raft.Cluster.Wire;
 using XCron.Raft.Grpc;
 using XCron.Raft.Hosting;
+using XCron.Raft.Storage;
 
 namespace XCron.Raft;
 
@@ -58,6 +60,31 @@ public sealed record ClusterOptions
     {
         ArgumentNullException.ThrowIfNull(section);
         return new ConfigurationReader(section).Read();
+    }
+
+    /// <summary>
+    /// Says why <see cref="ClusterNode.Open"/> or <see cref="ClusterNode.StartAsync"/> would refuse these options, or
+    /// returns null. It calls no other node, and writes and locks nothing, so a node may be running meanwhile.
+    /// </summary>
+    public string? FindMistake()
+    {
+        try
+        {
+            ThrowIfInvalid(needsAddress: Peers.Count + Join.Count > 0);
+        }
+        catch (ArgumentException invalid)
+        {
+            return invalid.Message;
+        }
+
+        // Only a new node forms a cluster. A member that has moved keeps its old list of peers.
+        if (Peers.Count == 0 || IdentityFile.MayBeFormed(Directory))
+            return null;
+        var beforeAnyAnswer = new Dictionary<string, IdentifyReply>();
+        return FormationDecision.Decide(NodeId.None, Address, Peers, beforeAnyAnswer, Terms)
+            is FormationDecision.Impossible impossible
+            ? $"{impossible.Why} This is a new node, because {Terms.Directory} ({Directory}) belongs to no cluster."
+            : null;
     }
 
     /// <summary>The address and the directory, without the secret.</summary>

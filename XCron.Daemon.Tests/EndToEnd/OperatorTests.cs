@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
@@ -123,6 +124,24 @@ internal sealed class OperatorTests : DaemonFixture
 
         Assert.That(await node.WaitForExitAsync(Eventually.Limit), Is.EqualTo(2));
         Assert.That(node.Output, Does.Contain("XCRON_AUTH__API_KEYS: is empty"));
+    }
+
+    [Test]
+    [Platform("Linux")]
+    [UnsupportedOSPlatform("windows")]
+    public async Task The_check_knows_where_the_process_may_not_write_or_read()
+    {
+        const UnixFileMode ReadOnly = UnixFileMode.UserRead | UnixFileMode.UserExecute;
+        Directory.CreateDirectory(PathOf("kept"), ReadOnly);
+        Directory.CreateDirectory(PathOf("closed"), UnixFileMode.UserRead);
+        await using var node = new DaemonProcess(PathOf("kept/data"), Ports.Free());
+
+        var writing = await node.RunAsync("--check-conf", "--auth.local_key_file", PathOf("kept/key"));
+        var reading = await node.RunAsync("--check-conf", "--conf", PathOf("closed/xcron.toml"));
+
+        Assert.That((writing.Code, reading.Code), Is.EqualTo((2, 2)));
+        Assert.That(writing.Output, Does.Contain("is not writable").And.Contain("chown").And.Contain("local_key_file"));
+        Assert.That(reading.Output, Does.Contain("cannot be read").And.Contain("chown"));
     }
 
     [Test]

@@ -5,7 +5,19 @@ namespace XCron.Daemon.Hosting;
 /// <summary>Says what to type if the node may not use its files, as with a bind mount that root owns.</summary>
 internal static partial class DeniedAccess
 {
+    // These have the values of Linux: AT_FDCWD, W_OK | X_OK, AT_EACCESS, EACCES and EROFS.
+    private const int FromWorkingDirectory = -100;
+    private const int WriteAndEnter = 3;
+    private const int AsEffectiveUser = 0x200;
+    private const int Denied = 13;
+    private const int ReadOnlyFileSystem = 30;
+
     private static string WindowsUser => $@"{Environment.UserDomainName}\{Environment.UserName}";
+
+    /// <summary>Asks the system, and writes nothing. True if it cannot tell, as on other systems than Linux.</summary>
+    public static bool MayWriteIn(string folder) => !OperatingSystem.IsLinux()
+        || CheckAccess(FromWorkingDirectory, folder, WriteAndEnter, AsEffectiveUser) == 0
+        || Marshal.GetLastPInvokeError() is not (Denied or ReadOnlyFileSystem);
 
     /// <summary>Returns the message of the failure, with advice if a right is missing.</summary>
     public static string Explain(Exception failure, string directory) =>
@@ -32,6 +44,9 @@ internal static partial class DeniedAccess
         ? $"If the node is to run as {WindowsUser}, run as administrator: icacls \"{path}\" /grant \"{WindowsUser}:R\""
         : $"If the node is to run as user {UserId()}, let that user enter its folder, and run: sudo chown {UserId()} "
             + $"'{path}'";
+
+    [LibraryImport("libc", EntryPoint = "faccessat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int CheckAccess(int start, string path, int rights, int flags);
 
     [LibraryImport("libc", EntryPoint = "geteuid")]
     private static partial uint UserId();

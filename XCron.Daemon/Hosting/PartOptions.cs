@@ -55,15 +55,20 @@ internal static class PartOptions
         (options.IsApiGuarded ? Protection.ApiKeys : default)
         | (options.Get(Settings.SigningSecrets).Count > 0 ? Protection.SigningSecrets : default);
 
-    public static ClusterOptions Node(XCronOptions options, NodeTls tls, SharedSecrets secrets) => new()
+    public static ClusterOptions Node(XCronOptions options, NodeTls tls, SharedSecrets secrets) => Node(options) with
+    {
+        SharedSecrets = secrets,
+        PeerTls = tls.Peer is { } secured ? secured.ClientOptions : null,
+    };
+
+    /// <summary>Without what only a running process has.</summary>
+    public static ClusterOptions Node(XCronOptions options) => new()
     {
         Directory = options.RaftDir,
         Address = options.Self,
         Peers = options.Get(Settings.PeerHosts),
         Join = options.Get(Settings.Join),
-        SharedSecrets = secrets,
         Raft = Raft(options),
-        PeerTls = tls.Peer is { } secured ? secured.ClientOptions : null,
         Terms = Terms,
     };
 

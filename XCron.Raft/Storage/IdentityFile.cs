@@ -28,8 +28,7 @@ internal static class IdentityFile
     /// <exception cref="UnsupportedFormatException">Another version wrote it.</exception>
     public static NodeIdentity LoadOrCreate(IDisk disk, Func<ulong> random)
     {
-        var isExpected = disk.List().Any(
-            static name => LogSegment.IsName(name, out _) || SnapshotName.TryParse(name, "", out _, out _));
+        var isExpected = disk.List().Any(IsOfLog);
         if (TryLoad(disk, isExpected) is { } known)
         {
             // The last process may have died between the rename and its sync.
@@ -63,6 +62,30 @@ internal static class IdentityFile
             : null;
     }
 
+    /// <summary>
+    /// Whether the node of a directory may belong to a cluster. This only reads, and needs no lock. It is true if only
+    /// a start can tell, as with damaged files or an interrupted replacement.
+    /// </summary>
+    public static bool MayBeFormed(string directory)
+    {
+        try
+        {
+            var names = Directory.GetFiles(directory).Select(static path => Path.GetFileName(path)).ToList();
+            if (names.Exists(static name => IsOfLog(name)
+                || name is DirectoryReplacement.Decision or DirectoryReplacement.Moved))
+                return true;
+            if (!names.Contains(Name))
+                return false;
+
+            using var file = PosixFile.Open(Path.Join(directory, Name), Name, FileMode.Open);
+            return Read(file, Format).IsFormed;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return failure is not DirectoryNotFoundException;
+        }
+    }
+
     /// <summary>Replaces the file. After a crash, either the old or the new file exists.</summary>
     public static void Save(IDisk disk, NodeIdentity identity) => disk.Replace(Name, AsideName, Encode(identity));
 
@@ -70,6 +93,14 @@ internal static class IdentityFile
     public static NodeIdentity Load(IDisk disk, uint expected)
     {
         using var file = disk.Open(Name);
+        return Read(file, expected);
+    }
+
+    private static bool IsOfLog(string name) =>
+        LogSegment.IsName(name, out _) || SnapshotName.TryParse(name, "", out _, out _);
+
+    private static NodeIdentity Read(IDiskFile file, uint expected)
+    {
         if (file.Length is < HeadBytes + CrcBytes or > MaxBytes)
             throw new LogDamagedException(Name, 0, $"an identity of {file.Length} bytes.");
 

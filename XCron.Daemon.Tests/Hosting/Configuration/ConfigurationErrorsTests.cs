@@ -146,16 +146,6 @@ internal sealed class ConfigurationErrorsTests
     }
 
     [Test]
-    public void A_member_with_a_new_address_starts_with_the_old_peer_hosts()
-    {
-        using var configuration = new LoadedConfiguration();
-
-        Assert.That(
-            configuration.Load("--peer.peer_hosts=a:1,b:1", "--peer.self=c:1"),
-            Is.InstanceOf<ConfigurationOutcome.Run>());
-    }
-
-    [Test]
     public void Several_errors_are_reported_together()
     {
         using var configuration = new LoadedConfiguration()

@@ -89,16 +89,20 @@ internal static class ConfigurationLoader
             return new ConfigurationOutcome.Refused(errors);
 
         var options = OptionsOf(values, environment, self, zone, tls, credentials, secrets);
-        if (commandLine.OnlyChecks)
-        {
-            return new ConfigurationOutcome.Print(
-                $"The configuration is valid ({file.Name ?? "no file"}).\n"
-                + SettingWarnings.TextOf(options, environment));
-        }
+        if (recover is not null && !commandLine.OnlyChecks)
+            return new ConfigurationOutcome.Recover(options, recover);
 
-        return recover is null
-            ? new ConfigurationOutcome.Run(options, file, values, environment) { SecretFile = secretFile }
-            : new ConfigurationOutcome.Recover(options, recover);
+        // A reload starts nothing, and must be able to remove a key whatever has happened to the machine since.
+        var run = new ConfigurationOutcome.Run(options, file, values, environment) { SecretFile = secretFile };
+        if (changed is null)
+            errors.AddRange(StartRules.Broken(run));
+        if (errors.Count > 0)
+            return new ConfigurationOutcome.Refused(errors);
+        if (!commandLine.OnlyChecks)
+            return run;
+
+        return new ConfigurationOutcome.Print(
+            $"The configuration is valid ({file.Name ?? "no file"}).\n" + SettingWarnings.TextOf(options, environment));
     }
 
     private static string TextOf(CommandLineAsk ask, string program) => ask switch

@@ -27,7 +27,7 @@ internal static class ConfigurationText
              {program} [--conf FILE] [--KEY VALUE | --KEY=VALUE]...
 
                --conf FILE, -conf FILE  use this configuration file (default: XCRON_CONF, or ./xcron.toml if it exists)
-               --check-conf             check the configuration and the files that it names, and start nothing
+               --check-conf             check the configuration as a start would, and start nothing
                --check-live             ask the running node for /livez, and exit with 0 or 1
                --check-ready            the same for /readyz
                --default-conf           print a configuration file with every key and its default

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Net;
 using System.Net.NetworkInformation;
+using System.Net.Sockets;
 using XCron.Daemon.Platform;
 using XCron.Daemon.Schedules;
 
@@ -37,6 +38,12 @@ internal sealed record ProcessEnvironment
 
     public FileDescriptors Descriptors { get; init; } = new(int.MaxValue, 0);
 
+    /// <summary>Whether this process may create files in a folder that exists. True if it cannot tell.</summary>
+    public Func<string, bool> MayWriteIn { get; init; } = static _ => true;
+
+    /// <summary>Whether this process can open ports on an address. True if it cannot tell.</summary>
+    public Func<IPAddress, bool> CanListenOn { get; init; } = static _ => true;
+
     public static ProcessEnvironment OfThisProcess(IReadOnlyList<string> arguments) => new()
     {
         Arguments = arguments,
@@ -51,7 +58,25 @@ internal sealed record ProcessEnvironment
         LocalZone = TimeZoneInfo.Local,
         HasOpenSsl = OpenSsl.IsThere,
         Descriptors = FileDescriptors.OfThisProcess(),
+        MayWriteIn = DeniedAccess.MayWriteIn,
+        CanListenOn = CanBind,
     };
+
+    /// <summary>The list of addresses cannot tell: a machine may allow others too, such as a floating one.</summary>
+    private static bool CanBind(IPAddress address)
+    {
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            socket.Bind(new IPEndPoint(address, port: 0));
+            return true;
+        }
+        catch (SocketException refused)
+        {
+            return refused.SocketErrorCode is not (SocketError.AddressNotAvailable
+                or SocketError.AddressFamilyNotSupported or SocketError.InvalidArgument);
+        }
+    }
 
     private static List<IPAddress> OfCards(Func<IPInterfaceProperties, IEnumerable<IPAddress>> addressesOf)
     {
