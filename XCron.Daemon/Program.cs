@@ -13,7 +13,7 @@ if (!OperatingSystem.IsWindows() && Environment.GetEnvironmentVariable("HOME") i
 }
 
 if (CliProgram.Handles(args))
-    return await CliProgram.RunInThisProcessAsync(args);
+    return await CliProgram.RunInThisProcessAsync(args, FirstConfiguration.Draft);
 
 if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
 {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
@@ -55,7 +56,8 @@ internal sealed class RunningCommand : IDisposable
             IsInputTerminal = shell.Width is not null,
             AllowsColor = shell.AllowsColor,
         };
-        _exit = CliProgram.RunAsync(arguments, new Shell(terminal, Variable, shell.Time), _interrupt.Token);
+        _exit = CliProgram.RunAsync(
+            arguments, new Shell(terminal, Variable, shell.Time, FirstConfiguration.Draft), _interrupt.Token);
 
         string? Variable(string name) => name == "XCRON_URL" ? shell.Url : shell.Variables.GetValueOrDefault(name);
     }

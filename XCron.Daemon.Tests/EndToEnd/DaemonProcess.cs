@@ -42,6 +42,8 @@ internal sealed class DaemonProcess : IAsyncDisposable
     /// <summary>The address that its next start listens on, of 127.0.0.0/8.</summary>
     public string Host { get; set; } = "127.0.0.1";
 
+    public string WorkingDirectory { get; set; } = Path.GetTempPath();
+
     public Ports Ports { get; }
 
     public string Directory { get; }
@@ -85,7 +87,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
     /// <param name="isRead">Whether anybody reads what it prints.</param>
     public void Start(bool isRead = true)
     {
-        _process = Launch(_arguments);
+        _process = Launch([.. _arguments, "--bind", Host]);
         if (!isRead)
             return;
 
@@ -117,9 +119,13 @@ internal sealed class DaemonProcess : IAsyncDisposable
 
     /// <summary>Another process of the same configuration with a command in front, to its end.</summary>
     /// <returns>The exit code, and what it printed.</returns>
-    public async Task<(int Code, string Output)> RunAsync(params string[] command)
+    public Task<(int Code, string Output)> RunAsync(params string[] command) =>
+        RunAloneAsync([.. command, .. _arguments, "--bind", Host]);
+
+    /// <summary>The same with only these arguments.</summary>
+    public async Task<(int Code, string Output)> RunAloneAsync(params string[] arguments)
     {
-        using var process = Launch([.. command, .. _arguments]);
+        using var process = Launch(arguments);
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync();
@@ -210,12 +216,12 @@ internal sealed class DaemonProcess : IAsyncDisposable
     private Process Launch(string[] arguments)
     {
         string[] limit = MostFiles is { } most ? ["prlimit", $"--nofile={most}:{most}"] : [];
-        string[] command = [.. limit, .. Capabilities.Without(Program), .. arguments, "--bind", Host];
+        string[] command = [.. limit, .. Capabilities.Without(Program), .. arguments];
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
-            WorkingDirectory = Path.GetTempPath(),
+            WorkingDirectory = WorkingDirectory,
         };
 
         // The configuration of whoever runs the tests is not the one to be tested.

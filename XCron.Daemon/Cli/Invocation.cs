@@ -10,7 +10,9 @@ namespace XCron.Daemon.Cli;
 /// <param name="Terminal">The standard streams.</param>
 /// <param name="Variable">Returns a variable of the environment, or null.</param>
 /// <param name="Time">The clock and the local time zone.</param>
-internal sealed record Shell(Terminal Terminal, Func<string, string?> Variable, TimeProvider Time)
+/// <param name="Draft">For "xcron init".</param>
+internal sealed record Shell(
+    Terminal Terminal, Func<string, string?> Variable, TimeProvider Time, DraftConfiguration Draft)
 {
     /// <summary>Puts the name by which the program was started into the commands of a text.</summary>
     public Func<string, string> WithProgramName { get; init; } = static text => text;
@@ -24,6 +26,8 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     public Terminal Terminal => shell.Terminal;
 
     public TimeProvider Time => shell.Time;
+
+    public DraftConfiguration Draft => shell.Draft;
 
     public LocalTimes Times
     {

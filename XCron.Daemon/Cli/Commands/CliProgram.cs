@@ -18,9 +18,9 @@ internal static class CliProgram
                 // These are refused, but with the right option of a command, and not as settings.
                 or "--server" or "--endpoint" or "--token" or "--api-key" or "-o" or "-v" or "-V");
 
-    public static Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments)
+    public static Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments, DraftConfiguration draft)
     {
-        var shell = new Shell(ProcessTerminal.Open(), Environment.GetEnvironmentVariable, TimeProvider.System)
+        var shell = new Shell(ProcessTerminal.Open(), Environment.GetEnvironmentVariable, TimeProvider.System, draft)
         {
             WithProgramName = static text => ProgramName.PutInto(text, ProgramName.OfThisProcess()),
         };

@@ -43,6 +43,7 @@ internal static class CommandTree
             RestoreCommand.Command,
             AcceptLossCommand.Command,
             WhoAmICommand.Command,
+            InitCommand.Command,
             VersionCommand.Command,
             CompletionCommand.Command,
             CompletionCommand.Complete,

@@ -36,6 +36,10 @@ internal abstract record SelfAddress
 
         var own = peerHosts.Select(Parse).Where(host => IsOwn(host, ownAddresses, hostName)).ToList();
         var atPort = own.Where(host => host.Port == peerPort).ToList();
+
+        // All of 127.0.0.0/8 belongs to this machine, but a node that listens on one address is reached only there.
+        if (ownAddresses is [var only] && atPort.Contains(new(only.ToString(), peerPort)))
+            return new Found(new HostPort(only.ToString(), peerPort).ToString());
         return (own.Count, atPort.Count) switch
         {
             (_, 1) => new Found(atPort[0].ToString()),
