@@ -10,5 +10,7 @@ internal sealed class KubernetesManifestTests
 
         Assert.That(manifest, Does.Contain("mountPath: /etc/xcron,").And.Not.Match("items:|subPath:"));
         Assert.That(manifest, Does.Match(@"name: XCRON_CONF\s+value: /etc/xcron/xcron\.toml"));
+        Assert.That(manifest, Does.Contain("{name: XCRON_AUTH__REQUIRED, value: \"true\"}"));
+        Assert.That(manifest, Does.Contain("XCRON_PEER__SHARED_SECRET_FILE").And.Not.Contain("api_keys = []"));
     }
 }

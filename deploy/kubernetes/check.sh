@@ -103,13 +103,17 @@ plain_manifest() {
   name=xcron
   bash "$here/render.sh" | diff "$here/xcron.yaml" - || fail "xcron.yaml is not what render.sh prints"
   kubectl create secret generic xcron --from-literal shared-secret=first \
-    --from-literal xcron.toml="auth.api_keys = [\"$api_key\"]" > /dev/null
+    --from-literal xcron.toml="auth.api_keys = []" > /dev/null
   kubectl apply --validate=strict --warnings-as-errors --filename "$here/xcron.yaml" > /dev/null
+  eventually "a pod without keys to refuse" grep -qs "neither api_keys nor" pods/xcron-0.log
+  images/xcron:local/xcron init --kubernetes > /dev/null 2>&1
+  kubectl create secret generic xcron --from-file=xcron.toml --from-file=shared-secret --dry-run=client --output yaml \
+    | kubectl replace --filename - > /dev/null
   eventually "three pods" has_rolled 3
   in_pod xcron-1 create pay/night "0 1 * * *" http://pay.invalid/night > /dev/null
   is_well 3
   kubectl delete --filename "$here/xcron.yaml" > /dev/null
-  say "the plain manifest runs, and the command line works in a pod"
+  say "the plain manifest runs only with keys, and the command line works in a pod"
 }
 
 upgrade_from_05() {

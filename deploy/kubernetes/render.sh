@@ -8,13 +8,13 @@ cat << 'EOF'
 #   docker build -t xcron:local .
 #   kind load docker-image xcron:local     # or: minikube image load xcron:local
 # For other clusters, push the image to your registry, and put its name into "image" below. Then:
-#   printf '[auth]\napi_keys = []\n' > secrets.toml     # add your keys, see docs/operate/security.md
-#   kubectl create secret generic xcron --from-literal=shared-secret="$(openssl rand -hex 32)" \
-#     --from-file=xcron.toml=secrets.toml
+#   xcron init --kubernetes     # in an empty folder. It prints the API keys
+#   kubectl create secret generic xcron --from-file=xcron.toml --from-file=shared-secret
 #   kubectl apply -f xcron.yaml
 #   kubectl port-forward svc/xcron 8000
-# The file can also have signing_secrets, alert addresses and credentials. To change any of them, change the secret:
-#   kubectl patch secret xcron -p "{\"data\": {\"xcron.toml\": \"$(base64 < secrets.toml | tr -d '\n')\"}}"
+# A pod does not start without these keys and that secret. docs/operate/kubernetes.md has more.
+# xcron.toml can also have alert addresses and credentials. After you have edited it, change the secret:
+#   kubectl patch secret xcron -p "{\"data\": {\"xcron.toml\": \"$(base64 < xcron.toml | tr -d '\n')\"}}"
 # Kubernetes updates the file in the pods, usually within two minutes, and the nodes read it without a restart.
 # Each further key of the secret becomes a file in /etc/xcron, for a client_secret_file or a certificate.
 EOF

@@ -33,6 +33,7 @@ storage:
   className: ""
 
 # Name a secret with the keys shared-secret and xcron.toml, or give the values, from which the chart makes one.
+# "xcron init --kubernetes" writes both files. A pod does not start without a shared secret, and API keys or a sign-in.
 keys:
   # Default: the name of the other objects. Each further key of the secret becomes a file in /etc/xcron.
   secret: ""

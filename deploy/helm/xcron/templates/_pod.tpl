@@ -73,6 +73,9 @@ containers:
       - {name: XCRON_API_KEY_FILE, value: /tmp/xcron-key}
       - name: XCRON_CONF
         value: /etc/xcron/xcron.toml
+      {{- if not (contains "XCRON_AUTH__REQUIRED" (list .Values.settings .Values.extraEnv | toJson)) }}
+      - {name: XCRON_AUTH__REQUIRED, value: {{ empty .Recovers | quote }}}
+      {{- end }}
       {{- if not (contains "XCRON_SHUTDOWN_DELAY" (list .Values.settings .Values.extraEnv | toJson)) }}
       - {name: XCRON_SHUTDOWN_DELAY, value: "5"}
       {{- end }}
@@ -156,7 +159,7 @@ volumes:
   {{- end }}
   - name: temporary
     emptyDir: {}
-  # All keys of the secret. XCRON_CONF names xcron.toml, so a pod without it stops and does not open its API.
+  # All keys of the secret. A pod does not start until shared-secret has a secret, and xcron.toml has API keys.
   - name: configuration
     secret:
       secretName: {{ $secret }}
