@@ -14,6 +14,8 @@ FROM mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled-extra
 COPY --from=build /out/ /usr/bin/
 COPY --from=build /source/LICENSE /source/artifacts/THIRD-PARTY-NOTICES.txt /usr/share/doc/xcron/
 COPY --from=build --chown=$APP_UID:$APP_UID /data /var/lib/xcron
+# For the file of "xcron init", which has [backup] to = "backups/xcron".
+COPY --from=build --chown=$APP_UID:$APP_UID /data /backups
 ENV XCRON_RAFT_DIR=/var/lib/xcron
 USER $APP_UID
 VOLUME /var/lib/xcron

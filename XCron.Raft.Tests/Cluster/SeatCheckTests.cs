@@ -30,7 +30,7 @@ internal sealed class SeatCheckTests
     [TestCase(Distrust.ByAnyCluster, ExpectedResult = false)]
     public async Task<bool> A_copy_waits_while_its_cluster_refuses_it_at_an_old_address(Distrust distrust)
     {
-        _dialer.Identities["a:1"] = () => throw new PeerCallException("a:1: no", refused: false) { Distrust = distrust };
+        _dialer.Identities["a:1"] = () => throw new PeerCallException("no", refused: false) { Distrust = distrust };
         Run(2, "y:1");
 
         var whyWait = await LookAsync();

@@ -183,6 +183,8 @@ internal sealed class MembershipCoordinator(
     private async Task<(IdentifyReply? Node, MemberReply? Refusal)> AskWhoAsync(
         string host, CancellationToken cancellationToken)
     {
+        // The rest of the request's time is left for the change.
+        var patience = options.RequestTimeout * 2 / 3;
         var start = timeProvider.GetTimestamp();
         while (true)
         {
@@ -191,7 +193,7 @@ internal sealed class MembershipCoordinator(
                 return (await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken), null);
             }
             catch (PeerCallException failure) when (
-                failure.Distrust != Distrust.None && timeProvider.GetElapsedTime(start) < options.RequestTimeout * 2 / 3)
+                failure.Distrust != Distrust.None && timeProvider.GetElapsedTime(start) < patience)
             {
                 // A new node may know only another member. It needs up to a second to learn of this one from there.
                 await Task.Delay(options.MinBackoff, timeProvider, cancellationToken);

@@ -41,8 +41,10 @@ internal abstract class MachinesFixture
     [TearDown]
     public async Task RemoveMachinesAsync()
     {
-        await (_daemons?.DisposeAsync() ?? default);
-        await (_network?.DisposeAsync() ?? default);
+        if (_daemons is not null)
+            await _daemons.DisposeAsync();
+        if (_network is not null)
+            await _network.DisposeAsync();
         _daemons = null;
         _network = null;
     }
@@ -65,8 +67,8 @@ internal abstract class MachinesFixture
     /// <summary>Runs "xcron node add" once. It must succeed.</summary>
     protected static async Task AddNodeAsync(TestMachine asked, TestMachine node)
     {
-        var (code, output) = await TestNetwork.RunAsync(
-            asked.Inside(["env", $"XCRON_API_KEY={asked.ApiKey}", .. DaemonProcess.ThisVersion, "node", "add", node.Peer]));
+        string[] xcron = ["env", $"XCRON_API_KEY={asked.ApiKey}", .. DaemonProcess.ThisVersion];
+        var (code, output) = await TestNetwork.RunAsync(asked.Inside([.. xcron, "node", "add", node.Peer]));
         Assert.That(code, Is.Zero, output);
     }
 

@@ -164,7 +164,7 @@ internal sealed class ProceduresTests : MachinesFixture
         StartWith(D, C.Node, Named("c"));
         await D.UntilReadyAsync();
         await D.CallAsync("pauseTask", """{"name": "order"}""");
-        await Eventually.HoldsAsync(async () => await C.StatusFromAsync(A) == 403, static () => "the old address counts");
+        await Eventually.HoldsAsync(async () => await C.StatusFromAsync(A) == 403, () => A.Node.Output);
 
         // The neighbour's calls make the node look the names up again.
         await Network.SetNamesAsync();
@@ -177,7 +177,8 @@ internal sealed class ProceduresTests : MachinesFixture
         await B.Node.KillAsync();
         await D.CallAsync("resumeTask", """{"name": "order"}""");
 
-        static string[] Named(string self) => ["--peer.peer_hosts", "a:8899,b:8899,c:8899", "--peer.self", $"{self}:8899"];
+        static string[] Named(string self) =>
+            ["--peer.peer_hosts", "a:8899,b:8899,c:8899", "--peer.self", $"{self}:8899"];
     }
 
     [Test]

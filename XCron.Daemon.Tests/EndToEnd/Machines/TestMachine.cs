@@ -30,8 +30,8 @@ internal sealed class TestMachine(TestNetwork network, string name, string ip)
     /// <returns>The HTTP status, which is 0 without a response, and the body.</returns>
     public async Task<(int Status, string Body)> CurlAsync(string url, params string[] options)
     {
-        var (_, output) = await TestNetwork.RunAsync(Inside(
-            ["curl", "--silent", "--noproxy", "*", "--max-time", "20", "--write-out", "%{http_code}", url, .. options]));
+        string[] curl = ["curl", "--silent", "--noproxy", "*", "--max-time", "20", "--write-out", "%{http_code}"];
+        var (_, output) = await TestNetwork.RunAsync(Inside([.. curl, url, .. options]));
         return (int.Parse(output[^3..], CultureInfo.InvariantCulture), output[..^3]);
     }
 
