@@ -68,7 +68,7 @@ internal sealed class KeylessAccessTests
     [TestCase("X-Forwarded-For: 127.0.0.1|Forwarded: for=_hidden", ExpectedResult = false)]
     [TestCase("Forwarded: for=127.0.0.1;host=\", for=203.0.113.7", ExpectedResult = false)]
     [TestCase("CF-Connecting-IP: 203.0.113.7", ExpectedResult = false)]
-    [TestCase("X-Forwarded-For: ", ExpectedResult = false)]
+    [TestCase("X-Forwarded-For: ,", ExpectedResult = false)]
     [TestCase("X-Forwarded-Prefix: /cron", ExpectedResult = false)]
     [TestCase("Forwarded: proto=https", ExpectedResult = false)]
     [TestCase("Via: 1.1 proxy", ExpectedResult = false)]

@@ -177,6 +177,7 @@ internal sealed class SchedulerProcess : IDisposable
     {
         Raft = Raft,
         Dialer = _dialer,
+        CheckPeer = static _ => default,
         Peer = new PeerOptions
         {
             OwnerTimeout = _machine.Timeouts.Owner,

@@ -26,8 +26,7 @@ internal sealed record Surroundings
     public Func<IPAddress, ValueTask<bool>> KnowsMachine { get; init; } = static _ => ValueTask.FromResult(false);
 
     /// <inheritdoc cref="XCron.Raft.ClusterNode.CheckCallerAsync"/>
-    public Func<ServerCallContext, ValueTask> CheckPeer { get; init; } =
-        static _ => throw new RpcException(new Status(StatusCode.Unavailable, "this node has no network"));
+    public required Func<ServerCallContext, ValueTask> CheckPeer { get; init; }
 
     /// <summary>The machine's clock as it is, with all its jumps.</summary>
     public required TimeProvider Clock { get; init; }

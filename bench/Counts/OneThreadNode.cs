@@ -33,6 +33,7 @@ internal sealed class OneThreadNode : SynchronizationContext, IDisposable
         {
             Raft = log,
             Dialer = log,
+            CheckPeer = static _ => default,
             Peer = PartOptions.Peer(options),
             Clock = _clock,
             Incarnation = 1,

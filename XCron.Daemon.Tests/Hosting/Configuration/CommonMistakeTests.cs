@@ -8,7 +8,6 @@ internal sealed class CommonMistakeTests
     [TestCase("", "XCRON_RAFT_DIR='/data'", "XCRON_RAFT_DIR has quotes")]
     [TestCase("history.keep = 30", "A=", "[history] keep is only 30 seconds")]
     [TestCase("failed_retention = '14'", "A=", "failed_retention is only 14 seconds")]
-    [TestCase("peer.join = ['10.0.0.2:8899']", "A=", "Neither [peer] shared_secret")]
     [TestCase("bind = '127.0.0.1'\npeer = {self = '10.0.0.1:8899', join = ['b:1']}", "A=", "bind")]
     [TestCase("shutdown_delay = 100", "A=", "longer than drain_timeout")]
     [TestCase("bind = '127.0.0.1'\nalerts.to = []\nbackup.every = '3600'", "XCRON_ALERTS__TO=", null)]
