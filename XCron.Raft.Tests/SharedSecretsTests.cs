@@ -19,7 +19,7 @@ internal sealed class SharedSecretsTests
     }
 
     [Test]
-    public void One_secret_is_sent_as_older_nodes_expect_it() =>
+    public void One_secret_is_sent_as_it_is() =>
         Assert.That(new SharedSecrets("only").Presented, Is.EqualTo("only"));
 
     [Test]

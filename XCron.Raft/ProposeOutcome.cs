@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace XCron.Raft;
 
 /// <summary>How a proposal ended: one of three cases.</summary>
@@ -17,25 +15,7 @@ public abstract record ProposeOutcome
 
     /// <summary>The command was not applied and never will be, so you can propose it again.</summary>
     /// <param name="Reason">Why.</param>
-    public sealed record Rejected(RejectReason Reason) : ProposeOutcome
-    {
-        /// <summary>For programs of version 0.1; see <see cref="Leader"/>.</summary>
-        [EditorBrowsable(EditorBrowsableState.Never)]
-        public Rejected(RejectReason Reason, NodeId Leader)
-            : this(Reason) => this.Leader = Leader;
-
-        /// <summary>
-        /// Always <see cref="NodeId.None"/> in an outcome from a node. Every node takes proposals and sends them to the
-        /// leader, so there is no other node to try. <see cref="RaftNode.Leadership"/> has the leader.
-        /// </summary>
-        [EditorBrowsable(EditorBrowsableState.Never)]
-        public NodeId Leader { get; init; }
-
-        /// <summary>For programs of version 0.1; see <see cref="Leader"/>.</summary>
-        [EditorBrowsable(EditorBrowsableState.Never)]
-        public void Deconstruct(out RejectReason Reason, out NodeId Leader) =>
-            (Reason, Leader) = (this.Reason, this.Leader);
-    }
+    public sealed record Rejected(RejectReason Reason) : ProposeOutcome;
 
     /// <summary>
     /// The command may have been applied, or may still be applied. This happens only if <see
@@ -50,13 +30,6 @@ public enum RejectReason : byte
 {
     /// <summary>There was no leader within <see cref="RaftOptions.RequestTimeout"/>.</summary>
     NoLeader = 1,
-
-    /// <summary>
-    /// The name of <see cref="NoLeader"/> in version 0.1. A follower does not reject proposals; it sends them to the
-    /// leader.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    NotLeader = NoLeader,
 
     /// <summary>Too many proposals are waiting.</summary>
     Overloaded = 2,

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace XCron.Raft;
 
 /// <summary>
@@ -152,21 +150,6 @@ public sealed class RaftOptions
 
     /// <summary>Tells apart what two copies of a directory propose and append. Only a simulation sets it.</summary>
     internal int ProcessBits { get; init; } = Guid.NewGuid().GetHashCode();
-
-    /// <summary>
-    /// Has no effect. <see cref="RaftNode.ReadBarrierAsync"/> always asks a majority, so reads are linearizable
-    /// whatever the clocks do.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool LeaseReads { get; init; }
-
-    /// <summary>Has no effect, because no read depends on a clock; see <see cref="LeaseReads"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public TimeSpan MaxClockDrift
-    {
-        get;
-        init => field = AtLeastOneMs(value);
-    } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Checks rules that involve several options. Each option alone has already been checked.</summary>
     internal void ThrowIfContradictory()

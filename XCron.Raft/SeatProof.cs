@@ -13,10 +13,10 @@ internal sealed class SeatProof(string address)
     public Task Given => _given.Task;
 
     /// <summary>Another node has called.</summary>
-    /// <param name="dialled">The address that it has dialled. A node before 0.7 names none, and counts.</param>
+    /// <param name="dialled">The address that it has dialled.</param>
     public void Called(string dialled)
     {
-        if (dialled.Length == 0 || dialled == address)
+        if (dialled == address)
             _given.TrySetResult();
     }
 }

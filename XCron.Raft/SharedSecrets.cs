@@ -8,7 +8,6 @@ namespace XCron.Raft;
 /// common, or if both have none. To replace a secret, give all nodes the old and the new one, and then only the new
 /// one. Thread-safe.
 /// </summary>
-/// <remarks>A node before 0.6 accepts only callers that have exactly one secret.</remarks>
 public sealed class SharedSecrets
 {
     /// <summary>The secret in use, and the next or the previous one.</summary>

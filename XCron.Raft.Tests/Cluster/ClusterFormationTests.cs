@@ -41,7 +41,7 @@ internal sealed class ClusterFormationTests
         Assert.That(distinct.Count(), Is.EqualTo(1));
     }
 
-    /// <summary>Nodes of 0.4 and of later versions form one cluster only if they compute the same id.</summary>
+    /// <summary>Nodes of different releases form one cluster only if they compute the same id.</summary>
     [Test]
     public async Task The_cluster_id_is_the_one_that_all_releases_compute(CancellationToken cancellationToken)
     {

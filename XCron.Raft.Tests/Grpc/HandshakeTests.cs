@@ -75,6 +75,19 @@ internal sealed class HandshakeTests
         return Handshake.ForeignCallOf(hello, _host, new(Secret)) is not null;
     }
 
+    [Test]
+    public void A_call_of_another_cluster_that_names_no_seat_is_not_reported()
+    {
+        var hello = Hello();
+        (hello.ClusterId, hello.Address) = (ByteString.CopyFrom(Guid.NewGuid().ToByteArray()), "");
+
+        Assert.That(Handshake.ForeignCallOf(hello, _host, new(Secret)), Is.Null);
+    }
+
+    // This release does not read the flag. Without it, a follower of 0.10 would never ask a new leader for a push.
+    [Test]
+    public void A_node_says_that_it_pushes_snapshots() => Assert.That(Hello().PushesSnapshots);
+
     private Hello Hello() => Handshake.HelloOf(_host, Secret);
 
     private void AssertRefused(Hello? hello, NodeId to, string why)

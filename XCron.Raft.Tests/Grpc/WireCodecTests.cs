@@ -135,9 +135,8 @@ internal sealed class WireCodecTests
         }
     }
 
-    // An older peer knows neither the transfer flag, nor the commit index and disk in a heartbeat's answer.
     [Test]
-    public void What_an_older_peer_does_not_say_has_a_default_that_changes_nothing()
+    public void A_field_that_is_left_out_has_a_default_that_changes_nothing()
     {
         var vote = Decode(new Envelope { VoteRequest = new VoteRequest { LastIndex = 5, LastTerm = 4 } });
         var alive = Decode(new Envelope { HeartbeatResponse = new HeartbeatResponse { Round = 6, LastIndex = 5 } });

@@ -2,8 +2,8 @@ namespace XCron.Raft.Cluster;
 
 /// <summary>A stream that a node of another cluster has tried to open to one of its members.</summary>
 /// <param name="Cluster">The caller's cluster.</param>
-/// <param name="Caller">The caller's address. Empty if it is older than 0.6.</param>
-/// <param name="Seat">The address that it has for that member. Empty if it is older than 0.6.</param>
+/// <param name="Caller">The caller's address. Empty if the caller does not know it.</param>
+/// <param name="Seat">The address that it has for that member.</param>
 internal sealed record ForeignCall(Guid Cluster, string Caller, string Seat)
 {
     /// <summary>Whether this node has refused the caller's address, so that anybody may have made the call.</summary>

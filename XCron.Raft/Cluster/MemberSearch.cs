@@ -83,7 +83,7 @@ internal sealed class MemberSearch(
             && Array.Exists(own, node => node.Host == member.Address && node.Reply.Address == member.Address))
             return member.Address;
 
-        // The old process of a member neither moves nor knows more. A node before 0.6 does not say which it is.
+        // The old process of a member neither moves nor knows more. One that is still starting does not say which.
         var index = raft.LastCommitted.Index.Value;
         var moved = own.Where(node => !node.Reply.HasMoving || node.Reply.Moving || node.Reply.CommittedIndex > index)
             .OrderByDescending(static node => node.Reply.HasMoving)

@@ -8,7 +8,7 @@ internal sealed record CoreOptions
     /// <summary>This process. Null if it does not know its address.</summary>
     public Origin? Origin { get; init; }
 
-    /// <summary>Draws the id of a leadership. The default gives none, like a node before 0.7.</summary>
+    /// <summary>Draws the id of a leadership. The default gives none, as in a log from before 0.7.</summary>
     public Func<ulong> NewLeadershipId { get; init; } = static () => 0;
 
     /// <summary>

@@ -88,7 +88,7 @@ internal sealed class LinkTrial(RaftCore core, PeerSet peers)
 
     /// <summary>
     /// On a busy link, the message of the trial waits behind others. So their arrival counts too, unless they were on
-    /// their way before the trial. A node before 0.7 takes no part, and its links count as working.
+    /// their way before the trial. The links of a peer that has not named this trial count as working.
     /// </summary>
     private bool Serves(PeerProgress peer)
     {

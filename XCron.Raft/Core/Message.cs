@@ -125,7 +125,7 @@ internal abstract record Message
         /// <summary>The last entry up to which the receiver's log is known to match the leader's log.</summary>
         public required LogIndex Match { get; init; }
 
-        /// <summary>The term of that entry. 0 from a leader before 0.6.</summary>
+        /// <summary>The term of that entry. 0 if <see cref="Match"/> is 0.</summary>
         public Term MatchTerm { get; init; }
 
         /// <summary>The id of the leadership of that term, or 0.</summary>
@@ -161,7 +161,7 @@ internal abstract record Message
 
         public required LogIndex LastIndex { get; init; }
 
-        /// <summary>The term of that entry. 0 from a node before 0.7.</summary>
+        /// <summary>The term of that entry.</summary>
         public Term LastTerm { get; init; }
 
         /// <summary>The commit index of the follower.</summary>

@@ -30,12 +30,6 @@ public sealed class GrpcTransportOptions
     public Func<string, SslClientAuthenticationOptions>? PeerTls { get; init; }
 
     /// <summary>
-    /// The same TLS options for all connections, instead of <see cref="PeerTls"/>. The host name and HTTP/2 are filled
-    /// in. Their callbacks must be thread-safe. In version 0.1, this property had the name PeerTls.
-    /// </summary>
-    public SslClientAuthenticationOptions? PeerTlsOptions { get; init; }
-
-    /// <summary>
     /// Returns the current address of a member. Null, the default: the address in the membership. Use this if all nodes
     /// of a cluster have new addresses, because the membership cannot change before the nodes have found each other.
     /// Called often, and from several threads. Must not block or throw.

@@ -26,7 +26,7 @@ internal static class Handshake
         SharedSecret = secret,
         Epoch = host.Epoch,
         Process = host.ProcessTag,
-        PushesSnapshots = true,
+        PushesSnapshots = true, // a node of 0.10 asks for a push only if this is set
         Address = host.Origin?.Address ?? "",
         Moving = host.Origin is { IsMoving: true },
         Trusted = host.Origin is { IsTrusted: true },
@@ -93,10 +93,9 @@ internal static class Handshake
     /// </summary>
     public static ForeignCall? ForeignCallOf(Hello? hello, IRaftTransportHost host, SharedSecrets secrets)
     {
-        // A node before 0.6 names no seat, so each of its calls counts.
         var isForeign = hello is { ClusterId.Length: 16 } && new Guid(hello.ClusterId.Span) != host.ClusterId
             && (secrets.Presented.Length == 0 || secrets.Match(hello.SharedSecret) is not null)
-            && (hello.Seat.Length > 0 || hello.Address.Length == 0);
+            && hello.Seat.Length > 0;
         return isForeign ? new(new Guid(hello!.ClusterId.Span), hello.Address, hello.Seat) : null;
     }
 

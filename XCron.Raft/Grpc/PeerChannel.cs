@@ -25,9 +25,7 @@ internal static class PeerChannel
         };
 
         // The handler leaves a connection alone if the dialer has already secured it.
-        if (options.PeerTlsOptions is { } tls)
-            handler.SslOptions = tls;
-        var scheme = options is { PeerTls: null, PeerTlsOptions: null } ? "http" : "https";
+        var scheme = options.PeerTls is null ? "http" : "https";
         return GrpcChannel.ForAddress($"{scheme}://{address}", new GrpcChannelOptions
         {
             HttpHandler = handler,

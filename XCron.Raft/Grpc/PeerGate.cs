@@ -36,8 +36,7 @@ internal sealed class PeerGate(KnownMachines machines, GrpcTransportOptions opti
 
         // TLS alone proves only who answers.
         var http = call.GetHttpContext();
-        var hasTls = options is not { PeerTls: null, PeerTlsOptions: null };
-        if (hasTls && http.Connection.ClientCertificate is not null)
+        if (options.PeerTls is not null && http.Connection.ClientCertificate is not null)
             return;
 
         // A call without an address has not come over a network.

@@ -112,7 +112,7 @@ internal sealed class RaftPeerService(
             throw TwoProcesses(peer);
         }
 
-        var outbox = inbound.Open(peer, lane, first.Hello.PushesSnapshots);
+        var outbox = inbound.Open(peer, lane);
         try
         {
             if (!first.Hello.Unreached)
@@ -246,13 +246,12 @@ internal sealed class RaftPeerService(
 /// </summary>
 internal sealed class InboundStreams
 {
-    private readonly ConcurrentDictionary<(NodeId Peer, Lane Lane), Outbox> _outboxes = new();
+    private readonly ConcurrentDictionary<(NodeId Peer, Lane Lane), Channel<Message>> _outboxes = new();
 
     /// <summary>Registers a stream. An older stream of the same peer and lane no longer gets answers.</summary>
-    public ChannelReader<Message> Open(NodeId peer, Lane lane, bool pushesSnapshots)
+    public ChannelReader<Message> Open(NodeId peer, Lane lane)
     {
-        var queue = MessageQueue.Create();
-        var outbox = new Outbox(queue.Reader, queue.Writer, pushesSnapshots);
+        var outbox = MessageQueue.Create();
         _outboxes.AddOrUpdate((peer, lane), outbox, (_, older) =>
         {
             older.Writer.TryComplete();
@@ -267,9 +266,8 @@ internal sealed class InboundStreams
             _outboxes.TryRemove(KeyValuePair.Create((peer, lane), current));
     }
 
-    /// <summary>Whether the peer has a stream open on which it understands <see cref="SnapshotWanted"/>.</summary>
-    public bool PushesSnapshots(NodeId peer) =>
-        _outboxes.TryGetValue((peer, Lane.Replicate), out var outbox) && outbox.PushesSnapshots;
+    /// <summary>Whether the peer has a stream open on which it can get <see cref="SnapshotWanted"/>.</summary>
+    public bool CanAskForSnapshot(NodeId peer) => _outboxes.ContainsKey((peer, Lane.Replicate));
 
     public void Send(Message message)
     {
@@ -282,8 +280,6 @@ internal sealed class InboundStreams
         foreach (var outbox in _outboxes.Values)
             outbox.Writer.TryComplete();
     }
-
-    private sealed record Outbox(ChannelReader<Message> Reader, ChannelWriter<Message> Writer, bool PushesSnapshots);
 }
 
 /// <summary>

@@ -32,7 +32,7 @@ internal sealed class SnapshotTransfers(
                 using var call = client.FetchSnapshot(request, cancellationToken: ending.Token);
                 await ReadAsync(call.ResponseStream).ConfigureAwait(false);
             }
-            else if (inbound.PushesSnapshots(leader))
+            else if (inbound.CanAskForSnapshot(leader))
             {
                 await AskForPushAsync(request, ReadAsync, ending.Token).ConfigureAwait(false);
             }

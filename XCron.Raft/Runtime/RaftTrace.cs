@@ -124,8 +124,7 @@ internal static partial class RaftTrace
 
     [LoggerMessage(42, LogLevel.Warning,
         "Cannot load the snapshot at index {Index}: this node has no connection to the leader {Leader}. If this lasts, "
-        + "the leader has joined or moved while this node was down, and is older than 0.5. Upgrade the leader, or "
-        + "transfer the leadership")]
+        + "check the network between the two nodes, or transfer the leadership")]
     public static partial void SnapshotOutOfReach(ILogger logger, long index, NodeId leader);
 
     [LoggerMessage(43, LogLevel.Warning, "Sending the snapshot at index {Index} to {Peer} failed: {Reason}")]
