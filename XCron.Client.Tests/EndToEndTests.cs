@@ -329,52 +329,26 @@ internal sealed class EndToEndTests
     }
 
     [Test]
-    public async Task An_update_leaves_out_the_options_that_a_server_of_0_2_does_not_know()
-    {
-        var services = new ServiceCollection();
-        services.AddSingleton<IConfiguration>(new ConfigurationBuilder().Build());
-        services.AddXCron(static options => options.Servers = ["http://old.test"])
-            .ConfigurePrimaryHttpMessageHandler(static () => new PlayedServer(RespondAsync));
-        await using var provider = services.BuildServiceProvider();
-        var client = provider.GetRequiredService<XCronClient>();
-
-        Assert.That(await client.ScheduleCronAsync("old", "0 1 * * *", "http://shop.test/"), Is.EqualTo("7"));
-
-        static async Task<string> RespondAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            var body = await request.Content!.ReadAsStringAsync(cancellationToken);
-            string[] unknown = ["async", "keep_runs", "expect", "title", "calendar", "_day", "day_", "if_exists"];
-            return unknown.Any(body.Contains) ? """{"code":1000,"message":"unknown field"}"""
-                : request.RequestUri!.AbsolutePath == "/xcron/createTask" ? """{"code":1040,"message":"taken"}"""
-                : """{"code":0,"data":{"task_id":"7"}}""";
-        }
-    }
-
-    [TestCase("upgrade_pending", 1)]
-    [TestCase(null, 2)]
-    public async Task A_schedule_that_needs_the_upgrade_fails_with_that_error(string? reason, int expectedCalls)
+    public async Task A_schedule_that_needs_the_upgrade_fails_with_that_error()
     {
         var calls = 0;
         var services = new ServiceCollection();
         services.AddSingleton<IConfiguration>(new ConfigurationBuilder().Build());
         services.AddXCron(static options => options.Servers = ["http://mixed.test"])
-            .ConfigurePrimaryHttpMessageHandler(() => new PlayedServer((request, _) => RespondAsync(request)));
+            .ConfigurePrimaryHttpMessageHandler(() => new PlayedServer((_, _) => RespondAsync()));
         await using var provider = services.BuildServiceProvider();
         var client = provider.GetRequiredService<XCronClient>();
 
         var error = Assert.CatchAsync<XCronException>(
             () => client.ScheduleCronAsync("new", "@delay 10s", "http://shop.test/"));
 
-        Assert.That((error!.Code, error.Reason, calls), Is.EqualTo(((int?)1040, reason, expectedCalls)));
+        Assert.That((error!.Code, error.Reason, calls), Is.EqualTo(((int?)1040, "upgrade_pending", 1)));
         Assert.That(error.Message, Does.StartWith("needs xcron"));
 
-        Task<string> RespondAsync(HttpRequestMessage request)
+        Task<string> RespondAsync()
         {
             calls++;
-            var field = reason is null ? "" : $"\"reason\":\"{reason}\",";
-            return Task.FromResult(request.RequestUri!.AbsolutePath == "/xcron/createTask"
-                ? $$"""{"code":1040,{{field}}"message":"needs xcron 0.4 on every node"}"""
-                : """{"code":1030,"message":"there is no task"}""");
+            return Task.FromResult("""{"code":1040,"reason":"upgrade_pending","message":"needs xcron 0.11"}""");
         }
     }
 

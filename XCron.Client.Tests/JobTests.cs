@@ -28,7 +28,8 @@ internal sealed class JobTests
     public async Task Start()
     {
         var directory = Directory.CreateTempSubdirectory("xcron-client-").FullName;
-        _server = NewServer(directory, "--log_url", "http://logs.test/{run_id}");
+        _server = new DaemonProcess(
+            directory, Ports.Free(), ["--callback.signing_secrets", Secret, "--log_url", "http://logs.test/{run_id}"]);
         _server.Start();
         await _server.WaitUntilReadyAsync();
     }
@@ -134,7 +135,7 @@ internal sealed class JobTests
     }
 
     [Test]
-    public async Task A_wrong_manual_job_is_refused_and_not_taken_for_an_older_server()
+    public async Task A_wrong_manual_job_is_refused()
     {
         await using var shop = new Shop(_server, "wrong");
         shop.Jobs.MapPost("/a", shop.Receive).AsJob("wrong/a", options: new() { OkStatus = [302] });
@@ -305,80 +306,5 @@ internal sealed class JobTests
 
         await Assert.ThatAsync(
             () => shop.Application.StartAsync(), Throws.InvalidOperationException.With.Message.Contains(expected));
-    }
-
-    [Test]
-    public async Task During_an_upgrade_of_the_servers_jobs_do_without_what_is_new()
-    {
-        var upgraded = new TaskCompletionSource();
-        await using var shop = new Shop(_server, "mixed", add: services =>
-            services.AddHttpClient(nameof(XCronClient)).AddHttpMessageHandler(() => new MixedCluster(upgraded.Task)));
-        shop.Jobs.MapPost("/a", shop.Receive).AsJob("mixed/cron", Yearly);
-        shop.Jobs.MapPost("/b", shop.Receive).AsJob("mixed/manual");
-
-        await shop.StartAsync(HealthStatus.Degraded, "without must_report");
-        await shop.Client.ScheduleAfterAsync("mixed/one", Hour, "mixed/manual");
-        await shop.Client.ScheduleManyAsync([XCronTask.After("mixed/many", Hour, "mixed/manual")]);
-        var before = await MustReportAsync();
-        upgraded.SetResult();
-        await shop.UntilAsync(HealthStatus.Healthy, "declared");
-
-        Assert.That(before, Is.EquivalentTo(["cron False", "one False", "many False"]));
-        Assert.That(await MustReportAsync(), Is.EquivalentTo(["cron True", "manual True", "one False", "many False"]));
-
-        ValueTask<List<string>> MustReportAsync() => shop.Client.ListAsync(new() { NamePrefix = "mixed/" })
-            .Select(static task => $"{task.Name![6..]} {task.Json.GetProperty("async").Is("must_report")}")
-            .ToListAsync();
-    }
-
-    [TestCase("03")]
-    [TestCase("04")]
-    [Category("Release")]
-    public async Task Jobs_work_on_an_earlier_release_and_get_their_full_form_after_the_upgrade(string release)
-    {
-        if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)
-        {
-            Assert.Ignore($"XCRON_TEST_SERVER_{release} is not set");
-            return;
-        }
-
-        await using var server = NewServer(Path.Combine(_server.Directory, release));
-        server.Program = program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
-        server.Start();
-        await using var shop = new Shop(server, "old", static options => options.RequireFullSignature = false);
-        shop.Jobs.MapPost("/a", shop.Receive).AsJob("cron", Yearly);
-        shop.Jobs.MapPost("/b", shop.Receive).AsJob("manual");
-
-        await shop.StartAsync(HealthStatus.Degraded, "without must_report");
-        await shop.Client.RunAsync("cron");
-        await shop.Client.ScheduleAfterAsync("one", TimeSpan.Zero, "manual");
-        await shop.Client.ScheduleManyAsync([XCronTask.After("many", TimeSpan.Zero, "manual")]);
-        await shop.Client.ScheduleCronAsync("periodic", Yearly, "manual");
-        await shop.Client.ScheduleCronAsync("periodic", "0 0 2 1 *", "manual");
-        foreach (var name in new[] { "cron", "one", "many" })
-            await shop.RunOfAsync(name, XCronRunStatus.Ok);
-        await server.KillAsync();
-        server.Program = DaemonProcess.ThisVersion;
-        server.Start();
-        await shop.UntilAsync(HealthStatus.Healthy, "declared");
-
-        Assert.That(shop.Received, Is.EquivalentTo(["cron", "one", "many"]));
-        Assert.That((await shop.Client.QueryAsync("manual"))!.Json.GetRawText(), Does.Contain("must_report"));
-    }
-
-    private static DaemonProcess NewServer(string directory, params string[] more) =>
-        new(directory, Ports.Free(), ["--callback.signing_secrets", Secret, .. more]);
-
-    /// <summary>Refuses what a cluster refuses while it has a member of 0.4.</summary>
-    private sealed class MixedCluster(Task upgraded) : DelegatingHandler
-    {
-        protected override async Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            var body = request.Content is { } content ? await content.ReadAsStringAsync(cancellationToken) : "";
-            return !upgraded.IsCompleted && (body.Contains("must_report") || body.Contains("@manual"))
-                ? new() { Content = new StringContent("""{"code":1040,"reason":"upgrade_pending","message":"no"}""") }
-                : await base.SendAsync(request, cancellationToken);
-        }
     }
 }

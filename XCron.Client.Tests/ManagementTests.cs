@@ -265,29 +265,6 @@ internal sealed class ManagementTests
     }
 
     [Test]
-    public async Task An_update_leaves_out_the_options_of_0_5_only_if_that_changes_nothing([Values] bool isInOrder)
-    {
-        var services = new ServiceCollection().AddSingleton<IConfiguration>(new ConfigurationBuilder().Build());
-        services.AddXCron(static options => options.Servers = ["http://old.test"])
-            .ConfigurePrimaryHttpMessageHandler(() => new PlayedServer(RespondAsync));
-        await using var provider = services.BuildServiceProvider();
-
-        await Assert.ThatAsync(
-            () => provider.GetRequiredService<IXCronClient>().ScheduleCronAsync("old", Yearly, "http://shop.test/"),
-            isInOrder ? Throws.TypeOf<XCronException>() : Throws.Nothing);
-
-        async Task<string> RespondAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            request.RequestUri!.AbsolutePath switch
-            {
-                "/xcron/createTask" => """{"code":1040,"reason":"name_taken","message":"taken"}""",
-                "/xcron/queryTask" when isInOrder => """{"code":0,"data":{"in_order":true}}""",
-                "/xcron/updateTask" when (await request.Content!.ReadAsStringAsync(cancellationToken)).Contains("needs")
-                    => """{"code":1000,"reason":"invalid_request","message":"refused"}""",
-                _ => """{"code":0,"data":{"task_id":"7"}}""",
-            };
-    }
-
-    [Test]
     public async Task The_times_of_a_pause_become_outstanding_and_are_dismissed()
     {
         var options = new XCronTaskOptions { DoneWithin = TimeSpan.FromSeconds(1) };
@@ -426,13 +403,8 @@ internal sealed class ManagementTests
             Throws.TypeOf<XCronException>().With.Message.EndsWith("lost"));
     }
 
-    [TestCase("02", Category = "Release")]
-    [TestCase("03", Category = "Release")]
-    [TestCase("04", Category = "Release")]
-    [TestCase("05", Category = "Release")]
-    [TestCase("09", Category = "Release")]
     [TestCase("010", Category = "Release")]
-    public async Task A_task_is_updated_on_the_server_of_an_earlier_release(string release)
+    public async Task A_task_is_updated_on_the_server_of_the_previous_release(string release)
     {
         if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)
         {

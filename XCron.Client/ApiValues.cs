@@ -20,7 +20,7 @@ internal static class ApiValues
     public static string WordOf<T>(T value)
         where T : struct, Enum => JsonNamingPolicy.SnakeCaseLower.ConvertName(value.ToString());
 
-    /// <summary>Adds a field only if it has a value, because an older server may not know it.</summary>
+    /// <summary>Adds a field only if it has a value.</summary>
     public static JsonObject With(this JsonObject fields, string name, JsonNode? value)
     {
         if (value is not null)

@@ -185,14 +185,7 @@ internal sealed class CallbackCheck
                 ["body"] = new JsonObject { [Question] = Fingerprint },
             },
         };
-        try
-        {
-            return await _servers.CallQuietlyAsync("testCallback", request, stop);
-        }
-        catch (XCronException older) when (older.Code == Servers.BadRequest && request.Remove("name"))
-        {
-            return await _servers.CallQuietlyAsync("testCallback", request, stop);
-        }
+        return await _servers.CallQuietlyAsync("testCallback", request, stop);
     }
 
     /// <summary>Who has answered a test callback.</summary>

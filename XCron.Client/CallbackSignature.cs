@@ -58,7 +58,7 @@ internal sealed class CallbackSignature(string[] secrets, TimeProvider time, Ful
         {
             return given is [""]
                 ? $"{FullSignature.Header} is missing, and XCron:RequireFullSignature is true. A proxy must pass on "
-                    + "all X-Xcron-* headers, and the servers must run 0.6 or later"
+                    + "all X-Xcron-* headers"
                 : full.Mismatch;
         }
 

@@ -31,10 +31,6 @@ internal static partial class ClientTrace
     [LoggerMessage(EventId = 8, Message = "{State}")]
     public static partial void DeclarationChanged(this ILogger logger, LogLevel level, string state);
 
-    [LoggerMessage(9, LogLevel.Warning,
-        "Task {Task} is scheduled without must_report, as all tasks of jobs are until all servers have 0.5.")]
-    public static partial void MustReportLeftOut(this ILogger logger, string task);
-
     [LoggerMessage(10, LogLevel.Information, "The application stops when its jobs have ended. At work: {Count}.")]
     public static partial void WaitsForJobs(this ILogger logger, int count);
 

@@ -38,8 +38,8 @@ internal sealed class Declaration(
     /// <summary>The loop writes it, and health checks read it.</summary>
     private volatile State _state = new(HealthStatus.Healthy, "This application declares no tasks.");
 
-    // Only the loop uses these. What was accepted is the set, or its form for older servers.
-    private XCronTaskSet? _accepted;
+    // Only the loop uses these.
+    private bool _isAccepted;
     private bool _owesPrune;
     private bool _listens;
     private int _calmLooks;
@@ -111,10 +111,6 @@ internal sealed class Declaration(
     /// <summary>The source is not disposed, because a host can stop a service after it has disposed it.</summary>
     public void Dispose() => _stopping.Cancel();
 
-    /// <summary>A server of 0.5 blames the other field if it refuses must_report together with one.</summary>
-    private static bool IsTooNew(XCronException refusal) =>
-        refusal.Reason == "upgrade_pending" || refusal.Fields.Contains("async.must_report");
-
     /// <summary>Instances that start together can collide, which is no fault of the set.</summary>
     private static bool IsRefusal(Exception failure) => failure is XCronException
     {
@@ -127,15 +123,6 @@ internal sealed class Declaration(
         $"{ApiValues.ListOf(elsewhere.Select(static task => task.Name!), ", ")} "
         + $"{(elsewhere.Count == 1 ? "calls" : "call")} another address, such as "
         + $"{new Uri(elsewhere[0].Url).Authority}.";
-
-    private static XCronTaskSet ForOlderServers(XCronTaskSet set) => set with
-    {
-        Tasks =
-        [
-            .. set.Tasks.Where(static task => task.Schedule != XCronTask.ManualSchedule)
-                .Select(static task => task.WithoutMustReport()),
-        ],
-    };
 
     private static async Task<IReadOnlyList<XCronChange>> PlanAsync(
         IXCronClient client, XCronTaskSet set, CancellationToken stop) =>
@@ -199,7 +186,7 @@ internal sealed class Declaration(
                     return;
                 var isRefusal = IsRefusal(failure);
                 var (status, what) =
-                    _accepted is not null ? (HealthStatus.Degraded, "is declared, but a later call has failed")
+                    _isAccepted ? (HealthStatus.Degraded, "is declared, but a later call has failed")
                     : isRefusal ? (HealthStatus.Unhealthy, "was refused")
                     : (HealthStatus.Degraded, "is pending");
                 Show(new State(status, $"The set {set.Name} {what}: {failure.Message}"));
@@ -211,48 +198,15 @@ internal sealed class Declaration(
         }
     }
 
-    /// <summary>Applies the set, unless somebody has changed it since it was accepted. Returns those changes.</summary>
+    /// <summary>Applies the set until it is accepted. From then on, returns what somebody has changed.</summary>
     private async Task<IReadOnlyList<XCronChange>> DeclareAsync(
         IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
-        var changes = _accepted is null ? [] : await PlanAsync(client, _accepted, stop);
-        if (ReferenceEquals(_accepted, set))
-            return changes;
-        try
-        {
-            // After an upgrade of the servers, another instance may have been the first to apply the full form.
-            if (changes.Count > 0)
-                changes = await PlanAsync(client, set, stop);
-            else
-                await ApplyAsync(client, set, stop);
-            _accepted = set;
-        }
-        catch (XCronException refusal) when (IsTooNew(refusal))
-        {
-            if (_accepted is null)
-            {
-                var older = ForOlderServers(set);
-                await ApplyAsync(client, older, stop);
-                _accepted = older;
-            }
-        }
-
-        return changes;
-    }
-
-    private async Task ApplyAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
-    {
-        try
-        {
-            await client.ApplyAsync(set, _version?.Note, stop);
-        }
-        catch (XCronException older) when (
-            _version is not null
-            && older is { Code: Servers.BadRequest, Reason: null } or { Reason: "upgrade_pending" })
-        {
-            // A cluster with a member of 0.3 takes no note.
-            await client.ApplyAsync(set, note: null, stop);
-        }
+        if (_isAccepted)
+            return await PlanAsync(client, set, stop);
+        await client.ApplyAsync(set, _version?.Note, stop);
+        _isAccepted = true;
+        return [];
     }
 
     /// <summary>Says why this instance may not declare its set yet. Returns null if it may.</summary>
@@ -265,16 +219,9 @@ internal sealed class Declaration(
         var stored = await ListAsync(client, set, stop);
         if ((stored.Count == 0 && _listens) || await _version.FindObstacleAsync(stop) is not { } why)
             return null;
-        IReadOnlyList<XCronChange> plan;
-        try
-        {
-            // A wrong set must show before the instance gets any traffic.
-            plan = await PlanAsync(client, set, stop);
-        }
-        catch (XCronException older) when (IsTooNew(older))
-        {
-            plan = await PlanAsync(client, ForOlderServers(set), stop);
-        }
+
+        // A wrong set must show before the instance gets any traffic.
+        var plan = await PlanAsync(client, set, stop);
 
         // Its first request may schedule a task that needs a new queue. Such items belong to no set.
         var additions = set with
@@ -295,13 +242,13 @@ internal sealed class Declaration(
 
     private async Task<State> LookAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
-        if (_accepted is null && await FindObstacleAsync(client, set, stop) is { } obstacle)
+        if (!_isAccepted && await FindObstacleAsync(client, set, stop) is { } obstacle)
             return new(HealthStatus.Degraded, $"The set {set.Name} is not declared. {obstacle}", AwaitsCallback: true);
 
         var changes = await DeclareAsync(client, set, stop);
         if (_version is not null && await _version.MayRepairAsync(client, changes, stop))
         {
-            await ApplyAsync(client, _accepted!, stop);
+            await client.ApplyAsync(set, _version.Note, stop);
             log.Repaired(set.Name);
             changes = [];
         }
@@ -322,12 +269,9 @@ internal sealed class Declaration(
         else if (_owesPrune)
         {
             // A call of its own, because a leftover whose job is at work must not hold back the other tasks.
-            await ApplyAsync(client, _accepted! with { Prune = true, IsQuiet = true }, stop);
+            await client.ApplyAsync(set with { Prune = true, IsQuiet = true }, _version?.Note, stop);
             _owesPrune = false;
         }
-
-        if (!ReferenceEquals(_accepted, set))
-            notes.Add("Until all servers have 0.5, it is declared without must_report and without its manual tasks.");
 
         var stored = await client.ListAsync(new() { Set = set.Name }, stop).ToListAsync(stop);
         if (_check?.FindElsewhere(stored) is [_, ..] elsewhere)
@@ -337,7 +281,7 @@ internal sealed class Declaration(
             notes.Add($"Its jobs cannot run. {fault}");
 
         var names = stored.Select(static task => task.Name ?? task.Id);
-        if (names.Except(_accepted!.Tasks.Select(static task => task.Name)).ToArray() is [_, ..] leftovers)
+        if (names.Except(set.Tasks.Select(static task => task.Name)).ToArray() is [_, ..] leftovers)
         {
             notes.Add(
                 "It still has tasks that this code does not declare. Unless a newer version of the application "

@@ -116,11 +116,10 @@ public interface IXCronClient
 
     /// <summary>
     /// Returns what has become of runs and tasks, newest first, also of tasks that are gone: each run that has ended,
-    /// each dismissal, and each delete before a run. The servers keep 30 days by default. Needs xcron 0.7.
+    /// each dismissal, and each delete before a run. The servers keep 30 days by default.
     /// </summary>
     IAsyncEnumerable<XCronStoredRun> ListHistoryAsync(
-        XCronRunFilter? filter = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException();
+        XCronRunFilter? filter = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Deletes the task if it exists. After that, no new attempt starts. An attempt that has already started continues.
@@ -165,8 +164,7 @@ public interface IXCronClient
     /// scheduled time. The client does not repeat a call that a server may have received.
     /// </summary>
     Task<XCronStarted> RunWithBodyAsync(
-        string name, object body, string? note = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RunWithBodyAsync)}.");
+        string name, object body, string? note = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Opens a failed or cancelled run again with its own id, so your idempotency key protects what it has done. Give
@@ -213,13 +211,11 @@ public interface IXCronClient
         string name,
         DateTimeOffset scheduledTime,
         string? note = null,
-        CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(SkipAsync)}.");
+        CancellationToken cancellationToken = default);
 
     /// <summary>Skips all due times up to and including one, which can be in the future.</summary>
     Task<XCronDismissed> SkipUntilAsync(
-        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(SkipUntilAsync)}.");
+        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default);
 
     /// <summary>Creates a queue, or replaces its limits. A paused queue stays paused.</summary>
     Task SetQueueAsync(XCronQueue queue, string? note = null, CancellationToken cancellationToken = default);

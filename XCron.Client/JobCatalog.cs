@@ -86,7 +86,7 @@ internal sealed class JobCatalog : IStartupFilter
             return task;
         var jobs = Jobs;
         if (Find(jobs, task.Path) is { } job)
-            return task.With(job.Path, Complete(task.Options.Or(job.Options)), namesJob: true);
+            return task.With(job.Path, Complete(task.Options.Or(job.Options)));
         return jobs.Count == 0 ? task : throw new ArgumentException(
             $"The path of task {task.Name} is '{task.Path}'; must begin with /, be a URL, or be the name of a job: "
             + ApiValues.ListOf(jobs.Keys, ", "),

@@ -14,7 +14,6 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
 {
     public const int BadRequest = 1000;
     public const int NotFound = 1030;
-    public const int NoSuchPath = 1031;
     public const int Conflict = 1040;
     public const int TooLarge = 1041;
 
@@ -135,9 +134,9 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         {
             return await SendAsync(server, "reportRun", BytesOf(report), atMost, mayMoveOn: false, cancellationToken);
         }
-        catch (XCronException refusal) when (refusal.Code is BadRequest or TooLarge)
+        catch (XCronException refusal) when (refusal.Code == TooLarge)
         {
-            // A server of 0.3 refuses fields that it does not know, and any server can have a low max_request_bytes.
+            // A server can have a low max_request_bytes.
             var plain = report.DeepClone().AsObject();
             plain.Remove("worker");
             plain.Remove("log");
@@ -237,7 +236,6 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             var text = string.Join('\n', [message, .. ErrorsIn(data)]);
             throw new XCronException(text, code, json.RootElement.Text("reason"))
             {
-                Fields = [.. data.Items("errors").Select(static error => error.Text("field"))],
                 IsPassing = status is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable,
             };
         }

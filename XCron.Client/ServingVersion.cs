@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace XCron.Client;
 
 /// <summary>
@@ -54,17 +52,8 @@ internal sealed class ServingVersion(Servers servers, CallbackCheck check, strin
     {
         foreach (var change in changes.Take(MaxChangesAsked))
         {
-            JsonElement journal;
-            try
-            {
-                journal = await servers.GetAsync(
-                    "listChanges", new() { ["name"] = change.Name, ["limit"] = MaxEntriesRead }, stop);
-            }
-            catch (XCronException older) when (older.Code == Servers.NoSuchPath)
-            {
-                return false;
-            }
-
+            var journal = await servers.GetAsync(
+                "listChanges", new() { ["name"] = change.Name, ["limit"] = MaxEntriesRead }, stop);
             var note = journal.Items("changes").Where(entry => entry.Text("kind") == change.Kind)
                 .FirstOrDefault(static entry => entry.Text("action") is "create" or "update" or "delete" or "apply")
                 .Text("note");

@@ -11,19 +11,6 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
 
     private const int MaxBatchTasks = 1000;
 
-    private static readonly string[] FieldsOf05 = ["in_order", "needs", "must_report"];
-
-    /// <summary>The fields that each version has added, newest first. Older servers refuse them even as null.</summary>
-    private static readonly string[][] NewFields =
-    [
-        FieldsOf05,
-        ["done_within", "only_latest", "ok_status"],
-        ["async", "keep_runs", "title", "calendar", "day_off", "working_days", "expect", "text"],
-    ];
-
-    /// <summary>Concurrent calls can both warn, which is harmless.</summary>
-    private volatile bool _hasWarned;
-
     /// <param name="task">The task.</param>
     /// <param name="kept">The fields that an update does not reset.</param>
     /// <param name="note">For the journal.</param>
@@ -34,11 +21,12 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         task = await ResolveAsync(task, cancellationToken);
         try
         {
-            return await CreateOrUpdateAsync(task, kept, note, cancellationToken);
+            var request = fields.ToCreate(task).With("note", note);
+            return Read(task, await servers.CallAsync("createTask", request, task.IsRepeatable, cancellationToken));
         }
-        catch (XCronException refusal) when (MayBeTooNew(task, refusal))
+        catch (XCronException refusal) when (NeedsUpdate(task, refusal))
         {
-            return await CreateOnOlderAsync(task, kept, note, cancellationToken);
+            return await UpdateAsync(task, kept, note, cancellationToken);
         }
     }
 
@@ -68,12 +56,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     }
 
     private static bool NeedsUpdate(XCronTask task, XCronException refusal) =>
-        task is { Schedule: not null, Options.Replace: false } && refusal.MayBeConflict("name_taken");
-
-    /// <summary>A job works with older servers too, which refuse its must_report.</summary>
-    private static bool MayBeTooNew(XCronTask task, XCronException refusal) =>
-        task is { NamesJob: true, Options: { MustReport: true, OkStatus: null, Expect: null } }
-        && (refusal.Code == Servers.BadRequest || refusal.Reason == "upgrade_pending");
+        task is { Schedule: not null, Options.Replace: false } && refusal.Reason == "name_taken";
 
     private static XCronScheduled Read(XCronTask task, JsonElement data) => new()
     {
@@ -86,31 +69,6 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
 
     private async Task<XCronTask> ResolveAsync(XCronTask task, CancellationToken cancellationToken) =>
         fields.Resolve(fields.IsForeign(task) ? await servers.Jobs.ResolveAsync(task, cancellationToken) : task);
-
-    private async Task<XCronScheduled> CreateOrUpdateAsync(
-        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var request = fields.ToCreate(task).With("note", note);
-            return Read(task, await servers.CallAsync("createTask", request, task.IsRepeatable, cancellationToken));
-        }
-        catch (XCronException refusal) when (NeedsUpdate(task, refusal))
-        {
-            return await UpdateAsync(task, kept, note, refusal, cancellationToken);
-        }
-    }
-
-    /// <summary>If the refusal had another cause than must_report, it comes again.</summary>
-    private async Task<XCronScheduled> CreateOnOlderAsync(
-        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
-    {
-        var result = await CreateOrUpdateAsync(task.WithoutMustReport(), kept, note, cancellationToken);
-        if (!_hasWarned)
-            servers.Log.MustReportLeftOut(task.Name);
-        _hasWarned = true;
-        return result;
-    }
 
     private async Task CreateBatchAsync(
         List<(XCronTask Task, JsonObject Fields)> batch,
@@ -142,12 +100,6 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
             await CreateBatchAsync(batch[(batch.Count / 2)..], note, results, cancellationToken);
             return;
         }
-        catch (XCronException refusal) when (batch.Exists(one => MayBeTooNew(one.Task, refusal)))
-        {
-            var older = batch.Select(one => MayBeTooNew(one.Task, refusal) ? one.Task.WithoutMustReport() : one.Task);
-            results.AddRange(await CreateManyAsync(older, note, cancellationToken));
-            return;
-        }
 
         foreach (var ((task, _), result) in batch.Zip(data.Items("results")))
             results.Add(await ResultOfAsync(task, result, note, cancellationToken));
@@ -162,9 +114,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         try
         {
             if (NeedsUpdate(task, refusal))
-                return await UpdateAsync(task, [], note, refusal, cancellationToken);
-            if (MayBeTooNew(task, refusal))
-                return await CreateOnOlderAsync(task, [], note, cancellationToken);
+                return await UpdateAsync(task, [], note, cancellationToken);
         }
         catch (XCronException failure) when (!failure.IsPassing)
         {
@@ -176,36 +126,11 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     }
 
     private async Task<XCronScheduled> UpdateAsync(
-        XCronTask task, string[] kept, string? note, XCronException refusal, CancellationToken cancellationToken)
+        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
     {
         var request = fields.ToUpdate(task).With("note", note);
         TaskFields.RemoveNulls(request, kept);
-        while (true)
-        {
-            try
-            {
-                var data = await servers.CallAsync("updateTask", request, isRepeatable: true, cancellationToken);
-                return Read(task, data) with { IsReplaced = true };
-            }
-            catch (XCronException missing) when (missing.Code == Servers.NotFound && refusal.Reason is null)
-            {
-                // A server older than 0.4 gives no reason. The name is free, so the create had another conflict.
-                throw refusal;
-            }
-            catch (XCronException unknown) when (unknown is { Code: Servers.BadRequest, Reason: null })
-            {
-                if (!Array.Exists(NewFields, names => TaskFields.RemoveNulls(request, names)))
-                    throw;
-            }
-            catch (XCronException invalid) when (invalid.Reason == "invalid_request")
-            {
-                // A server of 0.4 refuses these nulls. They can be left out only if they would change nothing.
-                if (!TaskFields.RemoveNulls(request, FieldsOf05))
-                    throw;
-                var stored = await servers.GetAsync("queryTask", new() { ["name"] = task.Name }, cancellationToken);
-                if (stored.Is("in_order") || stored.Find("async")?.Is("must_report") == true)
-                    throw;
-            }
-        }
+        var data = await servers.CallAsync("updateTask", request, isRepeatable: true, cancellationToken);
+        return Read(task, data) with { IsReplaced = true };
     }
 }

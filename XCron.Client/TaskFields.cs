@@ -12,17 +12,17 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     private const int Periodic = 1;
     private const int OneTime = 2;
 
-    /// <summary>Removes all null fields, or those with these names. Returns whether there was one.</summary>
-    public static bool RemoveNulls(JsonObject task, string[]? names = null)
+    /// <summary>Removes all null fields, or those with these names.</summary>
+    public static void RemoveNulls(JsonObject task, string[]? names = null)
     {
-        var hasRemoved = false;
         foreach (var fields in new[] { task, task["callback"], task["retry"], task["async"] }.OfType<JsonObject>())
         {
             foreach (var (name, _) in fields.Where(field => field.Value is null).ToArray())
-                hasRemoved |= names?.Contains(name) != false && fields.Remove(name);
+            {
+                if (names is null || names.Contains(name))
+                    fields.Remove(name);
+            }
         }
-
-        return hasRemoved;
     }
 
     /// <inheritdoc cref="JobCatalog.Resolve"/>
@@ -44,7 +44,7 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     public static string FormatOf(DateTimeOffset time) =>
         $"{Math.Ceiling((time - DateTimeOffset.UnixEpoch).TotalSeconds):F0}";
 
-    /// <summary>Has no null, because createTask of xcron 0.2 refuses it.</summary>
+    /// <summary>An option that is not set is left out.</summary>
     public JsonObject ToCreate(XCronTask task)
     {
         var fields = ToUpdate(task);

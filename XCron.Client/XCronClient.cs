@@ -134,7 +134,7 @@ public sealed class XCronClient : IXCronClient
             var data = await PostAsync("resumeTask", Named(name), note, cancellationToken);
             return new XCronResumed(data.Count("missed"), data.Time("runs_now"));
         }
-        catch (XCronException resumed) when (resumed.MayBeConflict("not_paused"))
+        catch (XCronException resumed) when (resumed.Reason == "not_paused")
         {
             // It was resumed before, perhaps by an earlier attempt of this call whose response was lost.
             return new XCronResumed(0, null);

@@ -22,16 +22,10 @@ public sealed class XCronException : Exception
 
     /// <summary>
     /// The error as a stable word, such as <c>name_taken</c> or <c>upgrade_pending</c>; docs/reference/errors.md lists
-    /// them. Null if no server responded, or if the server is older than 0.4.
+    /// them. Null if no server responded.
     /// </summary>
     public string? Reason { get; }
 
     /// <summary>Another server, or the same one a little later, may give a different result.</summary>
     internal bool IsPassing { get; init; }
-
-    /// <summary>The fields that an apply has refused.</summary>
-    internal IReadOnlyList<string?> Fields { get; init; } = [];
-
-    /// <summary>A server older than 0.4 gives no reason, so any of its conflicts can be this one.</summary>
-    internal bool MayBeConflict(string reason) => Code == Servers.Conflict && (Reason ?? reason) == reason;
 }

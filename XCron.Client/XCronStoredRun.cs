@@ -136,7 +136,7 @@ public enum XCronRunStatus
     /// <summary>Only for filters: the times that have missed their <see cref="XCronTaskOptions.DoneWithin"/>.</summary>
     Outstanding,
 
-    /// <summary>Only for filters: the runs that wait for another attempt. Needs xcron 0.7.</summary>
+    /// <summary>Only for filters: the runs that wait for another attempt.</summary>
     Retrying,
 
     /// <summary>Only in the history: its task was deleted before the run had ended.</summary>

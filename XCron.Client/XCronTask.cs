@@ -37,9 +37,6 @@ public sealed class XCronTask
     /// <summary>With a delay, a second replace would start the delay again, and could cause a second run.</summary>
     internal bool IsRepeatable => Delay is null || !Options.Replace;
 
-    /// <summary>Whether it has got its path and options from a job.</summary>
-    internal bool NamesJob { get; private init; }
-
     /// <summary>A task that runs once, at the given time, rounded up to a full second.</summary>
     /// <inheritdoc cref="IXCronClient.ScheduleAtAsync" path="/param"/>
     public static XCronTask At(
@@ -75,11 +72,8 @@ public sealed class XCronTask
     internal static bool IsPathOrUrl(string text) =>
         text.StartsWith('/') || text.Contains("://", StringComparison.Ordinal);
 
-    internal XCronTask With(string path, XCronTaskOptions options, bool namesJob = false) =>
-        new(Name, path, Body, options) { Time = Time, Delay = Delay, Schedule = Schedule, NamesJob = namesJob };
-
-    /// <summary>Its form for servers that are older than 0.5.</summary>
-    internal XCronTask WithoutMustReport() => With(Path, Options.WithoutMustReport());
+    internal XCronTask With(string path, XCronTaskOptions options) =>
+        new(Name, path, Body, options) { Time = Time, Delay = Delay, Schedule = Schedule };
 }
 
 /// <summary>The result of scheduling one task.</summary>

@@ -3,9 +3,8 @@ namespace XCron.Client;
 /// <summary>Options of a task. Those that you do not set have the server's default.</summary>
 public sealed class XCronTaskOptions
 {
-    // These two change only in a fresh copy.
+    // It changes only in a fresh copy.
     private XCronTaskOptions? _defaults;
-    private bool? _mustReport;
 
     /// <summary>A name for people: one line of up to 200 characters in any language.</summary>
     public string? Title { get; init; }
@@ -26,7 +25,7 @@ public sealed class XCronTaskOptions
     /// <summary>
     /// For one-time tasks: xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It
     /// chooses the pace itself, and spares a service that is in trouble. It replaces the attempts of a job, and cannot
-    /// be combined with <see cref="MaxAttempts"/> or a backoff. Needs xcron 0.7.
+    /// be combined with <see cref="MaxAttempts"/> or a backoff.
     /// </summary>
     public TimeSpan? RetryFor { get; init; }
 
@@ -95,7 +94,7 @@ public sealed class XCronTaskOptions
     /// For long jobs: only a report makes a run a success, so the 200 of a login page does not. The handler must be a
     /// long job, and the task cannot have <see cref="OkStatus"/> or <see cref="Expect"/>.
     /// </summary>
-    public bool? MustReport { get => _mustReport ?? _defaults?.MustReport; init => _mustReport = value; }
+    public bool? MustReport { get => field ?? _defaults?.MustReport; init; }
 
     /// <summary>
     /// For one-time tasks: if the time has passed, the task runs at once and is not refused. <see cref="Deadline"/>
@@ -105,7 +104,7 @@ public sealed class XCronTaskOptions
 
     /// <summary>
     /// For a job or a task of a set: its former name. That task is renamed, and keeps its id and its days, so no day is
-    /// done twice. It does nothing once that name is gone. Needs xcron 0.7.
+    /// done twice. It does nothing once that name is gone.
     /// </summary>
     public string? RenamedFrom { get; init; }
 
@@ -194,13 +193,6 @@ public sealed class XCronTaskOptions
     {
         var copy = (XCronTaskOptions)MemberwiseClone();
         copy._defaults = _defaults?.Or(defaults) ?? defaults;
-        return copy;
-    }
-
-    internal XCronTaskOptions WithoutMustReport()
-    {
-        var copy = (XCronTaskOptions)MemberwiseClone();
-        copy._mustReport = false;
         return copy;
     }
 }
