@@ -37,7 +37,7 @@ final class ApiValues {
         return JSON.createObjectNode();
     }
 
-    /** Adds a field only if it has a value, because an older server may not know it. */
+    /** Adds a field only if it has a value. */
     static ObjectNode with(ObjectNode fields, String name, String value) {
         return value == null ? fields : fields.put(name, value);
     }

@@ -234,15 +234,7 @@ final class CallbackCheck {
         ObjectNode callback = request.putObject("callback").put("url", url).put("timeout", TIMEOUT_SECONDS);
         callback.set("headers", own.get(0).getOptions().path("callback").get("headers"));
         callback.putObject("body").put(QUESTION, fingerprint());
-        try {
-            return servers.call("testCallback", request, true);
-        } catch (XCronException refusal) {
-            if (refusal.getCode() != XCronException.BAD_REQUEST) {
-                throw refusal;
-            }
-            // Older servers take no name.
-            return servers.call("testCallback", request.without("name"), true);
-        }
+        return servers.call("testCallback", request, true);
     }
 
     /** Who has answered a test callback. */

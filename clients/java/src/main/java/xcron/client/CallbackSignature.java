@@ -74,8 +74,7 @@ final class CallbackSignature {
     Optional<String> findFullFault(XCronRun run, FullSignature full, String method, String target) {
         if (!run.getHeader(FullSignature.HEADER).isPresent()) {
             return Optional.of(FullSignature.HEADER + " is missing, and requireFullSignature or "
-                + "xcron.require-full-signature is true. A proxy must pass on all X-Xcron-* headers, and the servers "
-                + "must run 0.6 or later");
+                + "xcron.require-full-signature is true. A proxy must pass on all X-Xcron-* headers");
         }
         return full.headsOf(method, target, run).stream().anyMatch(head -> isSigned(run, FullSignature.HEADER, head))
             ? Optional.empty()

@@ -85,7 +85,7 @@ final class HttpXCronClient implements XCronClient {
         try {
             return new XCronResumed(post("resumeTask", named(name), true));
         } catch (XCronException failure) {
-            if (!failure.mayBeConflict("not_paused")) {
+            if (!"not_paused".equals(failure.getReason())) {
                 throw failure;
             }
             // It was resumed before, perhaps by an earlier attempt of this call whose response was lost.

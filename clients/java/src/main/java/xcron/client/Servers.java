@@ -107,9 +107,8 @@ final class Servers {
                 if (failure.getCode() == XCronException.NOT_FOUND || failure.getCode() == XCronException.CONFLICT) {
                     return true;
                 }
-                if ((failure.getCode() == XCronException.BAD_REQUEST || failure.getCode() == XCronException.TOO_LARGE)
-                    && report.has("worker")) {
-                    // A server of 0.3 refuses unknown fields, and any server can have a low max_request_bytes.
+                if (failure.getCode() == XCronException.TOO_LARGE && report.has("worker")) {
+                    // A server can have a low max_request_bytes.
                     return report(report.deepCopy().remove(Arrays.asList("worker", "log")), attemptLimit);
                 }
                 if (attempt == options.servers.size()) {

@@ -60,16 +60,8 @@ final class ServingVersion {
     }
 
     private boolean isByOtherVersion(XCronChange change) {
-        JsonNode journal;
-        try {
-            journal = servers.get(
-                "listChanges", ApiValues.object().put("name", change.getName()).put("limit", MAX_ENTRIES_READ));
-        } catch (XCronException failure) {
-            if (failure.getCode() != XCronException.NO_SUCH_PATH) {
-                throw failure;
-            }
-            return false;
-        }
+        JsonNode journal =
+            servers.get("listChanges", ApiValues.object().put("name", change.getName()).put("limit", MAX_ENTRIES_READ));
         for (JsonNode entry : journal.path("changes")) {
             if (entry.path("action").asText().matches("create|update|delete|apply")
                 && change.getKind().equals(entry.path("kind").asText())) {

@@ -49,25 +49,6 @@ final class TaskCreation {
         return results;
     }
 
-    private static boolean removeNull(ObjectNode fields, String name) {
-        return fields.path(name).isNull() && fields.remove(name) != null;
-    }
-
-    /** Older servers refuse newer fields even as null. Returns whether the request has lost such a field. */
-    private boolean removeNewNulls(XCronTask task, ObjectNode request, XCronException refusal) {
-        if (request.path("async").isObject() && removeNull((ObjectNode) request.get("async"), "must_report")) {
-            return true;
-        }
-        boolean removed = removeNull(request, "in_order") | removeNull(request, "needs");
-        if (refusal.getReason() == null) {
-            return removed | removeNull(request, "done_within") | removeNull(request, "only_latest")
-                | removeNull((ObjectNode) request.get("callback"), "ok_status");
-        }
-        // The server has 0.4 or later. The nulls can be left out only if they would change nothing.
-        return removed
-            && !servers.get("queryTask", ApiValues.object().put("name", task.getName())).path("in_order").asBoolean();
-    }
-
     private ObjectNode fieldsOf(XCronTask task) {
         return servers.jobs.resolve(task.toCreate(options.callbackUrl, options.mapper));
     }
@@ -117,29 +98,12 @@ final class TaskCreation {
         }
     }
 
-    /** Throws the refusal of the create, unless it only means that the server is older or the periodic task exists. */
+    /** Throws the refusal of the create, unless it only means that the periodic task exists. */
     private XCronScheduled update(XCronTask task, XCronException refusal) {
-        if (refusal.mayBeTooNew() && task.forOlderServers().isPresent()) {
-            XCronScheduled result = create(task.forOlderServers().get());
-            Servers.LOG.warning("Task " + task.getName() + " has no must_report, because a server is older than 0.5.");
-            return result;
-        }
-        if (!task.getSchedule().isPresent() || task.replaces() || !refusal.mayBeConflict("name_taken")) {
+        if (!task.getSchedule().isPresent() || task.replaces() || !"name_taken".equals(refusal.getReason())) {
             throw refusal;
         }
         ObjectNode request = XCronTask.toUpdate(fieldsOf(task));
-        while (true) {
-            try {
-                return XCronScheduled.of(task, ((ObjectNode) post("updateTask", request, true)).put("replaced", true));
-            } catch (XCronException failure) {
-                if (failure.getCode() == XCronException.NOT_FOUND && refusal.getReason() == null) {
-                    // A server of 0.3 gives no reason. The name is free, so the create had another conflict.
-                    throw refusal;
-                }
-                if (failure.getCode() != XCronException.BAD_REQUEST || !removeNewNulls(task, request, failure)) {
-                    throw failure;
-                }
-            }
-        }
+        return XCronScheduled.of(task, ((ObjectNode) post("updateTask", request, true)).put("replaced", true));
     }
 }

@@ -63,11 +63,9 @@ public interface XCronClient {
 
     /**
      * Returns what has become of runs and tasks, newest first, also of tasks that are gone: each run that has ended,
-     * each dismissal, and each delete before a run. The servers keep 30 days by default. Needs xcron 0.7.
+     * each dismissal, and each delete before a run. The servers keep 30 days by default.
      */
-    default Stream<XCronStoredRun> listHistory(XCronRunFilter filter) {
-        throw new UnsupportedOperationException("listHistory");
-    }
+    Stream<XCronStoredRun> listHistory(XCronRunFilter filter);
 
     /**
      * Deletes the task if it exists. No new attempt starts after that, but one that has started continues. Fails with
@@ -96,16 +94,12 @@ public interface XCronClient {
     /**
      * Starts an extra run whose attempts send this body instead of the task's. Jackson must write it as a JSON object
      * or array. The run makes up for no scheduled time. The client does not repeat a call that a server may have
-     * received. Needs xcron 0.5.
+     * received.
      */
-    default XCronStarted runWithBody(String name, Object body) {
-        throw new UnsupportedOperationException(getClass().getName() + " does not implement runWithBody");
-    }
+    XCronStarted runWithBody(String name, Object body);
 
     /** Like {@link #runWithBody}, with a text instead of JSON. */
-    default XCronStarted runWithText(String name, String text) {
-        throw new UnsupportedOperationException(getClass().getName() + " does not implement runWithText");
-    }
+    XCronStarted runWithText(String name, String text);
 
     /**
      * Opens a failed or cancelled run again with its own id, so your idempotency key protects what it has done. The
@@ -139,14 +133,10 @@ public interface XCronClient {
     XCronDismissed dismissUntil(String name, Instant until);
 
     /** Dismisses a time of a task in order, even if it has had no attempt. It is then never sent. */
-    default XCronDismissed skip(String name, Instant scheduledTime) {
-        throw new UnsupportedOperationException(getClass().getName() + " does not implement skip");
-    }
+    XCronDismissed skip(String name, Instant scheduledTime);
 
     /** Skips all due times up to and including one, which can be in the future. */
-    default XCronDismissed skipUntil(String name, Instant until) {
-        throw new UnsupportedOperationException(getClass().getName() + " does not implement skipUntil");
-    }
+    XCronDismissed skipUntil(String name, Instant until);
 
     /** Creates a queue, or replaces its limits. A paused queue stays paused. */
     void setQueue(XCronQueue queue);

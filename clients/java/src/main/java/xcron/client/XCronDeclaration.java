@@ -9,7 +9,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
-import java.util.function.Consumer;
 import java.util.logging.Level;
 import java.util.stream.Collectors;
 
@@ -22,9 +21,6 @@ import java.util.stream.Collectors;
  *
  * <p>It compares the set every 20 seconds, and warns about leftovers and about tasks that somebody has changed or
  * deleted. It does not undo what people have done, and it {@link XCronTaskSet.Builder#prune prunes} only once.
- *
- * <p>Servers before 0.5 get the tasks without {@link XCronTask.Builder#mustReport}, and no manual tasks, until they are
- * upgraded.
  */
 public final class XCronDeclaration implements AutoCloseable {
     private static final int MAX_NAMED_TASKS = 20;
@@ -47,8 +43,8 @@ public final class XCronDeclaration implements AutoCloseable {
     // Only the thread writes it. Health checks read it.
     private volatile Status status = new Status(State.PENDING, Health.UP, null, Collections.emptyList());
 
-    // Only the thread uses these. The tasks are those that xcron has accepted, or null before that.
-    private List<XCronTask> declared;
+    // Only the thread uses these.
+    private boolean isDeclared;
     private boolean owesPrune;
     private ServingVersion version;
     private int calmLooks;
@@ -115,7 +111,7 @@ public final class XCronDeclaration implements AutoCloseable {
 
     /**
      * Why the tasks are pending or refused. If they are declared: how the cluster differs from the set, for example
-     * because the servers are too old. Leftovers are not in it.
+     * because a person has changed a task. Leftovers are not in it.
      */
     public Optional<String> getProblem() {
         return Optional.ofNullable(status.problem);
@@ -176,12 +172,12 @@ public final class XCronDeclaration implements AutoCloseable {
 
     /** Returns whether a test callback has failed. */
     private boolean look() {
-        if (declared == null && isHeldBack()) {
+        if (!isDeclared && isHeldBack()) {
             return true;
         }
-        List<XCronChange> changes = declared == null ? Collections.emptyList() : findChanged();
+        List<XCronChange> changes = isDeclared ? plan() : Collections.emptyList();
         if (version != null && version.mayRepair(changes, this::listSet)) {
-            apply(declared, false);
+            declare(false);
             Servers.LOG.warning("The set " + set.name + " is declared again, because the version that had changed it"
                 + " gets no callbacks any more.");
             changes = Collections.emptyList();
@@ -197,12 +193,8 @@ public final class XCronDeclaration implements AutoCloseable {
             problems.add("Since this application declared them, these were changed or deleted: " + listOf(changed, ", ")
                 + ". If another version did that, this instance undoes it when that version is gone. To undo the change"
                 + " of a person, restart an instance.");
-        } else if (declared == null || owesPrune || !declared.equals(set.tasks)) {
+        } else if (!isDeclared || owesPrune) {
             declareAndPrune(problems);
-        }
-        if (!declared.equals(set.tasks)) {
-            problems.add("The servers are older than 0.5, so the tasks are declared without must_report: any 2xx"
-                + " response counts as a success. Manual tasks are left out.");
         }
         List<String> leftovers = status.leftovers;
         Health health = status.state == State.DECLARED ? status.health : Health.UP;
@@ -227,7 +219,7 @@ public final class XCronDeclaration implements AutoCloseable {
         Optional<CallbackCheck.Answer> obstacle = stored.isEmpty() ? Optional.empty() : version.findObstacle();
         if (obstacle.isPresent()) {
             // A wrong set must show before the instance gets any traffic.
-            withOlderForms(tasks -> addNewItems(changesFor(tasks)));
+            addNewItems(plan());
             String why = check.findElsewhere(stored).map(moved -> moved + " ").orElse("")
                 + "This instance changes the set only when callbacks reach it. " + obstacle.get().text;
             publish(new Status(State.PENDING, healthOf(obstacle), why, status.leftovers));
@@ -263,24 +255,8 @@ public final class XCronDeclaration implements AutoCloseable {
         return stored;
     }
 
-    private List<XCronChange> findChanged() {
-        List<XCronChange> changed = changesFor(declared);
-        if (!changed.isEmpty() && !declared.equals(set.tasks)) {
-            // After an upgrade of the servers, another instance may have been the first to add must_report.
-            try {
-                changed = changesFor(set.tasks);
-                declared = set.tasks;
-            } catch (XCronException refusal) {
-                if (!refusal.mayBeTooNew()) {
-                    throw refusal;
-                }
-            }
-        }
-        return changed;
-    }
-
-    private List<XCronChange> changesFor(List<XCronTask> tasks) {
-        return client.apply(set.with(tasks).plan().build()).getChanges();
+    private List<XCronChange> plan() {
+        return client.apply(set.with(set.tasks).plan().build()).getChanges();
     }
 
     private List<String> leftoversIn(List<XCronStoredTask> stored) {
@@ -305,61 +281,17 @@ public final class XCronDeclaration implements AutoCloseable {
     }
 
     private void declare(boolean prune) {
-        withOlderForms(tasks -> apply(tasks, prune));
-    }
-
-    /** Makes a call with the tasks, and again with their form for older servers if that may help. */
-    private void withOlderForms(Consumer<List<XCronTask>> call) {
-        try {
-            call.accept(set.tasks);
-        } catch (XCronException refusal) {
-            List<XCronTask> reduced = set.tasks.stream().map(XCronTask::withoutMustReport).collect(Collectors.toList());
-            if (!refusal.mayBeTooNew() || reduced.equals(set.tasks)) {
-                throw refusal;
-            }
-            Optional<String> manual = reduced.stream().filter(XCronTask::isManual).map(XCronTask::getName).findFirst();
-            if (manual.isPresent() && !takesManualTask(manual.get())) {
-                reduced.removeIf(XCronTask::isManual);
-            }
-            call.accept(reduced);
-        }
-    }
-
-    /** A mistake in a manual task must not pass for an older server, so this asks about one that has none. */
-    private boolean takesManualTask(String name) {
-        XCronTask plain = XCronTask.manual(name, "/").build();
-        try {
-            changesFor(Collections.singletonList(plain));
-            return true;
-        } catch (XCronException refusal) {
-            return !refusal.mayBeTooNew();
-        }
-    }
-
-    private void apply(List<XCronTask> tasks, boolean prune) {
-        for (XCronChange change : applyWithNote(set.with(tasks).prune(prune).build()).getChanges()) {
+        XCronClient noting = version == null ? client : client.withNote(version.note());
+        for (XCronChange change : noting.apply(set.with(set.tasks).prune(prune).build()).getChanges()) {
             Servers.LOG.info("Set " + set.name + ": " + change.getAction() + " " + change.getKind() + " "
                 + change.getName() + ".");
         }
-        declared = tasks;
-    }
-
-    private XCronApplied applyWithNote(XCronTaskSet tasks) {
-        try {
-            return (version == null ? client : client.withNote(version.note())).apply(tasks);
-        } catch (XCronException refusal) {
-            // A cluster with a member of 0.3 takes no note.
-            boolean isOlder = refusal.getCode() == XCronException.BAD_REQUEST && refusal.getReason() == null;
-            if (version == null || !isOlder && !"upgrade_pending".equals(refusal.getReason())) {
-                throw refusal;
-            }
-            return client.apply(tasks);
-        }
+        isDeclared = true;
     }
 
     private void fail(Throwable failure) {
         String why = failure instanceof XCronException ? failure.getMessage() : new Causes(failure).summary();
-        if (declared != null) {
+        if (isDeclared) {
             // An outage is no news about the tasks.
             String problem = isRefusal(failure) ? "The set cannot be checked: " + why : status.problem;
             publish(new Status(State.DECLARED, status.health, problem, status.leftovers));

@@ -7,7 +7,6 @@ package xcron.client;
 public final class XCronException extends RuntimeException {
     static final int BAD_REQUEST = 1000;
     static final int NOT_FOUND = 1030;
-    static final int NO_SUCH_PATH = 1031;
     static final int CONFLICT = 1040;
     static final int BAD_EXPRESSION = 1010;
     static final int TOO_LARGE = 1041;
@@ -42,7 +41,7 @@ public final class XCronException extends RuntimeException {
 
     /**
      * The error as a stable word, such as {@code name_taken}; docs/reference/errors.md lists them. Null if no server
-     * responded, or if the server is older than 0.4.
+     * responded.
      */
     public String getReason() {
         return reason;
@@ -50,15 +49,5 @@ public final class XCronException extends RuntimeException {
 
     Retry retry() {
         return retry;
-    }
-
-    /** No code says that a server is older. If it takes the same call without what is new, that was the cause. */
-    boolean mayBeTooNew() {
-        return getCode() == BAD_REQUEST || getCode() == BAD_EXPRESSION || "upgrade_pending".equals(getReason());
-    }
-
-    /** A server older than 0.4 gives no reason, so any of its conflicts can be this one. */
-    boolean mayBeConflict(String expected) {
-        return code == CONFLICT && (reason == null || reason.equals(expected));
     }
 }

@@ -26,7 +26,7 @@ public final class XCronStoredRun extends XCronData {
         CANCELLED,
         /** Only for filters: the times that have missed their {@link XCronTask.Builder#doneWithin}. */
         OUTSTANDING,
-        /** Only for filters: the runs that wait for another attempt. Needs xcron 0.7. */
+        /** Only for filters: the runs that wait for another attempt. */
         RETRYING,
         /** Only in the history: its task was deleted before the run had ended. */
         DELETED,

@@ -35,7 +35,6 @@ public final class XCronTask {
     private final Duration delay;
     private final Object body;
     private final Object expect;
-    private final boolean mustReportIsDefault;
 
     /** What happens to missed runs. */
     public enum Misfire {
@@ -67,16 +66,6 @@ public final class XCronTask {
         PREVIOUS
     }
 
-    private XCronTask(XCronTask task, ObjectNode fields) {
-        this.fields = fields;
-        path = task.path;
-        time = task.time;
-        delay = task.delay;
-        body = task.body;
-        expect = task.expect;
-        mustReportIsDefault = false;
-    }
-
     private XCronTask(Builder builder) {
         fields = builder.fields.deepCopy();
         path = builder.path;
@@ -84,8 +73,12 @@ public final class XCronTask {
         delay = builder.delay;
         body = builder.body;
         expect = builder.expect;
-        mustReportIsDefault = builder.mustReportIsDefault;
         dropNulls(fields);
+
+        // xcron refuses must_report beside expect, so what the user has set wins over the default of a job.
+        if (builder.mustReportIsDefault && (expect != null || fields.path("callback").has("expect"))) {
+            partOf(fields, "async").remove("must_report");
+        }
         if (body != null && fields.path("callback").has("text")) {
             throw new IllegalArgumentException("task " + getName() + " has a body and a text; must have only one");
         }
@@ -123,7 +116,7 @@ public final class XCronTask {
 
     /**
      * Begins a task without due times, which runs only by {@link XCronClient#run(String)} or {@link
-     * XCronClient#runWithBody}. It counts as periodic. The name and the path are as in {@link #at}. Needs xcron 0.5.
+     * XCronClient#runWithBody}. It counts as periodic. The name and the path are as in {@link #at}.
      */
     public static Builder manual(String name, String path) {
         return cron(name, "@manual", path);
@@ -180,25 +173,6 @@ public final class XCronTask {
     /** With a delay, a second replace would start the delay again, and could cause a second run. */
     boolean isRepeatable() {
         return delay == null || !replaces();
-    }
-
-    boolean isManual() {
-        return "@manual".equals(getSchedule().orElse(""));
-    }
-
-    /** What an older server gets in its place. Nothing if it has no must_report, or the user has asked for that. */
-    Optional<XCronTask> forOlderServers() {
-        return Optional.of(withoutMustReport()).filter(older -> mustReportIsDefault && older != this);
-    }
-
-    /** Returns this task if it has no such option, or if a new server refuses it too: that mistake must show. */
-    XCronTask withoutMustReport() {
-        if (!fields.path("async").has("must_report") || fields.path("callback").has("ok_status")) {
-            return this;
-        }
-        ObjectNode reduced = fields.deepCopy();
-        partOf(reduced, "async").remove("must_report");
-        return new XCronTask(this, reduced);
     }
 
     ObjectNode toCreate(String callbackUrl, ObjectMapper mapper) {
@@ -309,7 +283,7 @@ public final class XCronTask {
 
         /**
          * The text that a 2xx response must be to count as a success, without the white space around it. It replaces
-         * {@link #expect}. Needs xcron 0.5.
+         * {@link #expect}.
          */
         public Builder expectText(String text) {
             expect = null;
@@ -347,7 +321,7 @@ public final class XCronTask {
 
         /**
          * For one-time tasks: if the time has passed, the task runs at once with that scheduled time. A time before the
-         * {@code completed_retention} of the servers is still refused. Needs xcron 0.5.
+         * {@code completed_retention} of the servers is still refused.
          */
         public Builder runIfPast() {
             fields.put("if_past", "run");
@@ -356,7 +330,7 @@ public final class XCronTask {
 
         /**
          * For a task of a set: its former name. That task is renamed, and keeps its id and its days, so no day is done
-         * twice. It does nothing once that name is gone. Needs xcron 0.7.
+         * twice. It does nothing once that name is gone.
          */
         public Builder renamedFrom(String name) {
             fields.put("renamed_from", name);
@@ -366,7 +340,7 @@ public final class XCronTask {
         /**
          * For one-time tasks: xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It
          * chooses the pace itself, and spares a service that is in trouble. It replaces the attempts and the backoff
-         * that were set before, such as those of a job. Needs xcron 0.7.
+         * that were set before, such as those of a job.
          */
         public Builder retryFor(Duration time) {
             (time == null ? partOf(fields, "retry") : fields.putObject("retry")).put("for", ApiValues.secondsOf(time));
@@ -468,7 +442,7 @@ public final class XCronTask {
 
         /**
          * For long jobs: whether only a report makes a run a success. A login page that answers 200 then fails the
-         * attempt. Not with {@link #okStatus}. Needs xcron 0.5; {@link XCronDeclaration} leaves it out until then.
+         * attempt. Not with {@link #okStatus} or {@link #expect}.
          */
         public Builder mustReport(boolean mustReport) {
             partOf(fields, "async").put("must_report", mustReport ? Boolean.TRUE : null);
@@ -479,7 +453,7 @@ public final class XCronTask {
         /**
          * Makes the runs long jobs that outlast a deployment: a {@link #jobTimeout} of 2 hours, a {@link #jobHeartbeat}
          * of 1 minute, {@link #mustReport}, 30 {@link #maxAttempts}, and a {@link #minBackoff} of 10 seconds. Call it
-         * first, and then set what you want to be different.
+         * first, and then set what you want to be different. With {@link #expect}, it leaves out {@link #mustReport}.
          */
         public Builder asJob() {
             jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1)).mustReport(true);

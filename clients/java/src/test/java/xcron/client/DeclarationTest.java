@@ -1,7 +1,6 @@
 package xcron.client;
 
 import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
@@ -139,21 +138,6 @@ public class DeclarationTest {
         Await.until("the prune", () -> declaration.getLeftovers().isEmpty());
 
         assertEquals(Collections.singleton("new"), fake.getTasks().keySet());
-    }
-
-    @Test
-    public void olderServersGetMustReportAfterTheirUpgrade() throws Exception {
-        server = refusingMustReport(new XCronException("unknown field", 1000, null));
-        XCronDeclaration first = awaitDeclared(start(setOf("a")));
-        server = refusingMustReport(new XCronException("a node has 0.4", 1040, "upgrade_pending"));
-        XCronDeclaration second = awaitDeclared(start(setOf("a")));
-        assertFalse(mustReport(fake.getTasks().get("a")));
-        assertTrue(second.getProblem().get().contains("without must_report"));
-
-        server = set -> { };
-
-        Await.until("the full form", () -> !first.getProblem().isPresent() && !second.getProblem().isPresent());
-        assertTrue(mustReport(fake.getTasks().get("a")));
     }
 
     @Test

@@ -24,7 +24,7 @@ import org.junit.Test;
 import org.junit.rules.TemporaryFolder;
 import xcron.client.XCronStoredRun.Status;
 
-/** Declared jobs that run, with real servers of this version and of the released ones. */
+/** Declared jobs that run, with real servers of this version and of the previous release. */
 public class JobsTest {
     private static final String YEARLY = "0 0 1 1 *";
 
@@ -43,41 +43,6 @@ public class JobsTest {
             application.stop(0);
             node.close();
         }
-    }
-
-    @Test
-    public void aServerOf03TakesTheDeclarationAndAllReports() throws Exception {
-        checkOlder("XCRON_TEST_SERVER_03");
-    }
-
-    @Test
-    public void aServerOf04TakesTheDeclarationAndAllReports() throws Exception {
-        checkOlder("XCRON_TEST_SERVER_04");
-    }
-
-    @Test
-    public void aServerOf05ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_05");
-    }
-
-    @Test
-    public void aServerOf06ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_06");
-    }
-
-    @Test
-    public void aServerOf07ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_07");
-    }
-
-    @Test
-    public void aServerOf08ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_08");
-    }
-
-    @Test
-    public void aServerOf09ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_09");
     }
 
     @Test
@@ -103,6 +68,20 @@ public class JobsTest {
         for (String name : new String[] {"named", "own", "first"}) {
             assertEquals(name, "{\"for\":86400}", client.query(name).get().getJson().get("retry").toString());
         }
+    }
+
+    @Test
+    public void aJobThatExpectsAnAnswerDoesNotHaveToReport() throws Exception {
+        start("XCRON_TEST_SERVER");
+
+        client.schedule(XCronTask.manual("text", "/short").asJob().expectText("OK").build());
+        client.schedule(XCronTask.manual("json", "/short").expect(Collections.singletonMap("code", 0)).asJob().build());
+
+        for (String name : new String[] {"text", "json"}) {
+            assertFalse(name, client.query(name).get().getJson().at("/async/must_report").asBoolean());
+        }
+        XCronTask both = XCronTask.manual("both", "/short").asJob().expectText("OK").mustReport(true).build();
+        assertEquals("invalid_request", assertThrows(XCronException.class, () -> client.schedule(both)).getReason());
     }
 
     @Test
@@ -146,29 +125,10 @@ public class JobsTest {
         assertEquals(Optional.of("settling {day=2030-01-07}"), await("settle", Status.OK).getLog());
     }
 
-    private void checkOlder(String variable) throws Exception {
-        start(variable);
-        XCronTask.Builder task = XCronTask.cron("settle", YEARLY, "/job").asJob().maxAttempts(1);
-        assertTrue(declare(task).get().contains("without must_report"));
-
-        String id = client.run("settle").getRunId();
-        XCronStoredRun failed = await("settle", Status.FAILED);
-        assertTrue(failed.toString(), failed.getError().get().contains("IOException: no bank"));
-        client.schedule(task.mustReport(false).maxAttempts(2).minBackoff(Duration.ofSeconds(1)).build());
-        client.run("settle");
-        XCronStoredRun run = await("settle", Status.OK);
-
-        assertEquals("settled false", run.getMessage().get() + " " + run.getId().get().equals(id));
-        assertEquals(1000, assertThrows(XCronException.class, () -> client.runWithText("settle", "7")).getCode());
-        client.schedule(XCronTask.after("once", Duration.ofHours(1), "/job").asJob().build());
-        XCronTask strict = XCronTask.after("strict", Duration.ofHours(1), "/job").asJob().mustReport(true).build();
-        assertEquals(1000, assertThrows(XCronException.class, () -> client.schedule(strict)).getCode());
-    }
-
     private void start(String variable, String... settings) throws Exception {
         node = new Nodes(variable, folder.getRoot(), 1, settings);
         application = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        XCronOptions options = node.options().worker("shop-2").requireFullSignature(!variable.matches(".*_0[345]"))
+        XCronOptions options = node.options().worker("shop-2")
             .callbackUrl("http://127.0.0.1:" + application.getAddress().getPort()).build();
         client = XCronClient.create(options);
         callbacks = new XCronCallbacks(options);

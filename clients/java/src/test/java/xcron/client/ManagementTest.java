@@ -246,12 +246,6 @@ public class ManagementTest {
     }
 
     @Test
-    public void anUpdateLeavesOutTheOptionsOf05OnlyIfThatChangesNothing() throws Exception {
-        assertTrue(updateWhereNeedsIsRefused("{}").isReplaced());
-        assertThrows(XCronException.class, () -> updateWhereNeedsIsRefused("{\"in_order\":true}"));
-    }
-
-    @Test
     public void theTimesOfAPauseBecomeOutstandingAndAreDismissed() throws Exception {
         client.schedule(XCronTask.cron("owes", "* * * * * *", "/a").doneWithin(Duration.ofSeconds(1)).build());
         client.withNote("银行维护").pause("owes");
@@ -286,24 +280,14 @@ public class ManagementTest {
     }
 
     @Test
-    public void aTaskIsUpdatedOnAServerOf03() throws Exception {
-        try (Nodes old = new Nodes("XCRON_TEST_SERVER_03", FOLDER.newFolder(), 1)) {
+    public void aTaskIsUpdatedOnAServerOf010() throws Exception {
+        try (Nodes old = new Nodes("XCRON_TEST_SERVER_010", FOLDER.newFolder(), 1)) {
             XCronClient oldClient = XCronClient.create(old.options().callbackUrl("http://shop.test").build());
 
             oldClient.schedule(cron("old").title("before").build());
             oldClient.schedule(cron("old").build());
 
             assertEquals(Optional.empty(), oldClient.query("old").get().getTitle());
-        }
-    }
-
-    private static XCronScheduled updateWhereNeedsIsRefused(String stored) throws Exception {
-        try (PlayedServer old = new PlayedServer(request ->
-            request.has("needs") ? "{\"code\":1000,\"reason\":\"invalid_request\",\"message\":\"refused\"}"
-                : request.has("done_within") || !request.has("name") ? "{\"code\":0,\"data\":" + stored + "}"
-                : "{\"code\":1040,\"reason\":\"name_taken\",\"message\":\"taken\"}")) {
-            return XCronClient.create(XCronOptions.servers(old.url()).callbackUrl(old.url()).build())
-                .schedule(cron("old").build());
         }
     }
 
