@@ -69,7 +69,6 @@ internal sealed class ApiClientTests
     [TestCase("down", false)]
     [TestCase("leaderless", false)]
     [TestCase("reworded", false)]
-    [TestCase("old-leaderless", false)]
     [TestCase("unconfirmed", true)]
     [TestCase("dying", true)]
     [TestCase("proxy", true)]
@@ -86,7 +85,6 @@ internal sealed class ApiClientTests
     }
 
     [TestCase("unconfirmed")]
-    [TestCase("old-unconfirmed")]
     [TestCase("dying")]
     [TestCase("proxy")]
     public async Task A_change_that_may_have_been_made_is_not_sent_again(string node)
@@ -104,18 +102,16 @@ internal sealed class ApiClientTests
         Assert.That(_asked, Is.EqualTo(new[] { node }));
     }
 
-    [TestCase("dying", ExitCode.Unavailable, "the outcome is unknown", 1)]
-    [TestCase("older", ExitCode.Failed, "--body needs xcron 0.5 or later", 0)]
-    public async Task A_run_with_a_body_goes_to_no_second_node_and_to_no_older_one(
-        string node, int exit, string error, int calls)
+    [Test]
+    public async Task A_run_with_a_body_goes_to_no_second_node()
     {
-        var shell = new FakeShell($"{AddressOf(node)}/{node},{AddressOf("well")}/well") { Time = new ManualClock(0) };
+        var shell = new FakeShell($"{AddressOf("dying")}/dying,{AddressOf("well")}/well") { Time = new ManualClock(0) };
 
         var outcome = await shell.RunAsync("run", "7", "--body", "{}");
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That((outcome.Exit, _asked.Count), Is.EqualTo((exit, calls)));
-        Assert.That(outcome.Errors, Does.Contain(error));
+        Assert.That((outcome.Exit, _asked.Count), Is.EqualTo((ExitCode.Unavailable, 1)));
+        Assert.That(outcome.Errors, Does.Contain("the outcome is unknown"));
     }
 
     [Test]
@@ -299,13 +295,13 @@ internal sealed class ApiClientTests
         },
         () => "it still waits for the first node");
 
-    /// <summary>A task without runs. A node before 0.5 refuses to list its unsettled times.</summary>
-    private static Task ShowTaskAsync(HttpContext context, Guid id, bool isRefused)
+    /// <summary>A task without runs.</summary>
+    private static Task ShowTaskAsync(HttpContext context, Guid id)
     {
         context.Response.ContentType = "application/json";
         return context.Response.WriteAsync(
             $$"""
-            {"uuid": "{{id}}", "code": {{(isRefused ? "1000" : "0")}}, "message": "", "data": {"task_id": "7",
+            {"uuid": "{{id}}", "code": 0, "message": "", "data": {"task_id": "7",
              "type": 1, "format": "@daily", "state": "scheduled", "create_time": "1", "next_run_time": null,
              "run_count": 0, "fail_count": 0, "last_run": null, "owner": null, "runs": [],
              "description": "", "recent": [], "complete": true, "next_cursor": null} }
@@ -331,7 +327,7 @@ internal sealed class ApiClientTests
         var (path, id) = (context.Request.Path.Value!.Split('/'), Guid.NewGuid());
         if (path[^1] is "queryTask" or "listRuns")
         {
-            await ShowTaskAsync(context, id, isRefused: path is [_, "older", .., "listRuns"]);
+            await ShowTaskAsync(context, id);
             return;
         }
 
@@ -379,10 +375,6 @@ internal sealed class ApiClientTests
                 break;
             case "halfway":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority.AfterEarlierWrites());
-                break;
-            case "old-leaderless" or "old-unconfirmed":
-                var message = path[1] == "old-leaderless" ? "nothing was written" : "the outcome is unknown";
-                await context.Response.WriteAsJsonAsync(new { uuid = id, code = 1050, message });
                 break;
             case "proxy":
                 context.Response.StatusCode = StatusCodes.Status502BadGateway;

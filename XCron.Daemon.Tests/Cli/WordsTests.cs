@@ -31,7 +31,7 @@ internal sealed class WordsTests
     [TestCase("ok", "ok")]
     [TestCase("unresolved", "unsettled")]
     [TestCase("unsettled", "unsettled")]
-    public void A_status_is_sent_as_older_servers_know_it(string typed, string sent)
+    public void A_status_is_sent_as_the_api_names_it(string typed, string sent)
     {
         var option = Options.Status("ok", "unsettled");
 

@@ -200,10 +200,7 @@ internal sealed class ApiClient(
         };
     }
 
-    /// <summary>A node older than 0.4 gives no reason, and says it only in its message.</summary>
-    private static bool SaysThatNothingWasWritten(ApiException error) => error.Envelope.Reason is { } reason
-        ? reason == ApiReason.NotWritten
-        : error.Message.Contains("nothing was written", StringComparison.OrdinalIgnoreCase);
+    private static bool SaysThatNothingWasWritten(ApiException error) => error.Envelope.Reason == ApiReason.NotWritten;
 
     private static HttpRequestException NotOfXCron(HttpResponseMessage response) =>
         new(response.StatusCode == HttpStatusCode.RequestHeaderFieldsTooLarge

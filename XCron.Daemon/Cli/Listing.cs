@@ -72,7 +72,7 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
 
 internal static class Listings
 {
-    /// <summary>Null if an older server lacks the call or a filter, or if the key may not make the call.</summary>
+    /// <summary>Null if the key may not make the call.</summary>
     public static async Task<TData?> TryReadAsync<TData>(
         this ApiClient api, string call, params (string, string?)[] query)
         where TData : class
@@ -81,7 +81,7 @@ internal static class Listings
         {
             return (await api.SendAsync<TData>(ApiRequest.Get(call, query))).Data;
         }
-        catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.NoSuchPath or ApiCode.NotAllowed)
+        catch (ApiException error) when (error.Code == ApiCode.NotAllowed)
         {
             return null;
         }

@@ -7,8 +7,7 @@ namespace XCron.Daemon.Cli;
 /// <summary>
 /// Chooses the next node for a call, by asking nodes who they are. That changes nothing, so it can ask several at once,
 /// and pass over a silent one. It also keeps a command from failing over from one cluster to another. A node that has
-/// lost its disk can form a second cluster, and then one list of addresses has both. Nodes before 0.6 do not say to
-/// which cluster they belong.
+/// lost its disk can form a second cluster, and then one list of addresses has both.
 /// </summary>
 internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clients, TimeProvider time)
 {

@@ -417,20 +417,19 @@ internal static class FindingMessages
         };
     }
 
-    /// <summary>Counts the tasks or runs that the list leaves out. A server before 0.5 gives only counts.</summary>
+    /// <summary>Counts the tasks or runs that the list leaves out.</summary>
     private static Message OfCount(Finding found, Wording names)
     {
         var isFailing = found.Kind == FindingKinds.TasksFailing;
 
-        // More means that the count is only a lower limit: "More than 5 tasks are failing". Rest means that other
-        // findings list the first ones: "5 further tasks are failing".
-        var prefix = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Wording.None;
+        // Rest means that other findings list the first ones: "5 further tasks are failing".
+        var prefix = found.Rest ? "另有 " : "";
         var one = isFailing ? "task" : "run";
         var further = found.Rest ? "further " : "";
         var count = InWords.Count(found.Count, $"{further}{one} is", $"{further}{one}s are");
         return Say(
-                $"{prefix.English}{count} {(isFailing ? "failing" : "outstanding")}",
-                $"{prefix.Chinese}{found.Count} {(isFailing ? "个任务正在失败" : "次执行已逾期")}",
+                $"{count} {(isFailing ? "failing" : "outstanding")}",
+                $"{prefix}{found.Count} {(isFailing ? "个任务正在失败" : "次执行已逾期")}",
                 isFailing && found.Tasks?.Any() == true ? names : null)
             .Advise(
                 NextActions.Inspect, "The list says why.", "原因见列表。",

@@ -3,10 +3,7 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.StatusMessages;
 
-/// <summary>
-/// Builds and joins findings: the problems and notices that status lists. These findings follow from other responses
-/// of the API, so the command line can also build them for older servers.
-/// </summary>
+/// <summary>Builds and joins findings: the problems and notices that status lists.</summary>
 internal static class Findings
 {
     /// <summary>Status names this many items of a kind, and this many tasks in an item.</summary>
@@ -140,11 +137,7 @@ internal static class Findings
 
     /// <summary>Empty if there are no tasks.</summary>
     public static Finding[] Of(string kind, FoundTask[] tasks, bool hasMore = false) =>
-        [.. Of(kind, tasks.Length, hasMore).Select(found => found with { Tasks = tasks })];
-
-    /// <summary>Empty if the count is 0.</summary>
-    public static Finding[] Of(string kind, long count, bool hasMore = false) =>
-        count == 0 ? [] : [new() { Kind = kind, Count = count, More = hasMore }];
+        tasks.Length == 0 ? [] : [new() { Kind = kind, Count = tasks.Length, More = hasMore, Tasks = tasks }];
 
     /// <summary>Joins the findings. An incident is left out if another finding already shows it.</summary>
     public static Finding[] Join(IEnumerable<Finding> ofNodes, IEnumerable<Finding> incidents, Finding[] ofTasks)

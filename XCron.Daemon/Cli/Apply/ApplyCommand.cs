@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
@@ -62,16 +61,12 @@ internal static class ApplyCommand
             return differs && cli.Get(Check) ? ExitCode.Differs : ExitCode.Ok;
         }
 
-        var question = $"Apply {Words.Count(plan.Data.Changes.Count, "change")}?";
+        await cli.ConfirmAsync($"Apply {Words.Count(plan.Data.Changes.Count, "change")}?");
 
         // The field Plan is a fingerprint: a hash of the request and of what the dry run has read. If it is sent back,
-        // the node applies the file only if the hash is still the same. A node of 0.3 sends none.
-        if (plan.Data.Plan is null && cli.Asks)
-            await ConfirmWithoutPlanAsync(cli, question, path, file, plan.Data);
-        else
-            await cli.ConfirmAsync(question);
-        if (plan.Data.Plan is { } fingerprint && cli.Asks)
-            file["plan"] = FileValue.Quote(fingerprint);
+        // the node applies the file only if the hash is still the same.
+        if (cli.Asks)
+            file["plan"] = FileValue.Quote(plan.Data.Plan!);
 
         var applied = await SendAsync(cli, path, file, isDryRun: false);
         if (cli.IsJson)
@@ -79,18 +74,6 @@ internal static class ApplyCommand
         else
             cli.Terminal.Line(Styled.Green("Applied: "), PlanView.Totals(applied.Data));
         return ExitCode.Ok;
-    }
-
-    /// <summary>
-    /// A node of 0.3 cannot check that a plan still holds, so the command repeats the dry run after the question. It
-    /// also compares the tasks of the set, because a plan hides the values of headers.
-    /// </summary>
-    private static async Task ConfirmWithoutPlanAsync(
-        Invocation cli, string question, string path, ApplyFile file, ApplyResponse plan)
-    {
-        var tasks = await TaskSnapshot.TakeAsync(cli.Api, [("set", JsonElement.Parse(file["set"]!).ToString())]);
-        await cli.ConfirmAsync(question, "the cluster", async () => await tasks.CoversAllAsync()
-            && Outline((await SendAsync(cli, path, file, isDryRun: true)).Data).SequenceEqual(Outline(plan)));
     }
 
     private static async Task<(string Path, ApplyFile File)> ReadAsync(Invocation cli)
@@ -168,8 +151,4 @@ internal static class ApplyCommand
 
         return FileProblem.Report(cli.Terminal, errors.ConvertAll(error => error.In(path)));
     }
-
-    private static IEnumerable<string> Outline(ApplyResponse plan) => plan.Changes.Select(static change =>
-        $"{change.Action} {change.Kind} {change.Name} {string.Join(' ', change.Fields)} "
-        + string.Join(' ', change.Before?.Values.Select(static value => value.Parse().GetRawText()) ?? []));
 }

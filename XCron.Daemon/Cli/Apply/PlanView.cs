@@ -85,7 +85,7 @@ internal sealed class PlanView(Invocation cli)
         else if (change is { Action: "update", NextRunBefore: not null })
             Line(Styled.Dim($"{Indent}  no next run is planned"));
 
-        // Only the update of a calendar has an effect on runs, and a node of 0.3 does not send it.
+        // Only the update of a calendar has an effect on runs.
         foreach (var line in change.Effect is { } effect ? CalendarEffectView.Lines(effect, cli.Times) : [])
             Line([Indent, .. line]);
 

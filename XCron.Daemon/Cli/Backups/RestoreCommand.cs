@@ -264,17 +264,12 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>A node before 0.6 refuses the parameter part.</summary>
-    private static async Task<bool> KnowsPartsAsync(Invocation cli) =>
-        (await cli.Api.SendAsync<ClusterResponse>(ApiRequest.Get("cluster"))).Data.ClusterVersion
-            is not (null or "0.2" or "0.3" or "0.4" or "0.5");
-
     private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
         var (path, file, part, isPaused) = source;
 
         // The node must know if it gets only some tasks of a backup, because they do not end the problem data_lost.
-        var reportsPart = part is not null && !isDryRun && await KnowsPartsAsync(cli);
+        var reportsPart = part is not null && !isDryRun;
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
@@ -307,17 +302,14 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Whether the node has read the whole file. One older than 0.4 says it only in its message.</summary>
-    private static bool RefusesOnlyLines(ApiException error, ImportResponse refused) =>
-        error.Envelope.Reason is { } reason
-            ? reason == ApiReason.LinesRejected
-            : error.Message.StartsWith($"{refused.Failed} of ", StringComparison.Ordinal);
+    /// <summary>Whether the node has read the whole file.</summary>
+    private static bool RefusesOnlyLines(ApiException error) => error.Envelope.Reason == ApiReason.LinesRejected;
 
     /// <summary>
     /// Whether all rejected lines are conflicts that will not go away by waiting. A node lists only the first errors,
     /// and the others could be of any kind. So this is false if the list is cut.
     /// </summary>
-    private static bool HasOnlyConflicts(ApiException error, ImportResponse refused) => RefusesOnlyLines(error, refused)
+    private static bool HasOnlyConflicts(ApiException error, ImportResponse refused) => RefusesOnlyLines(error)
         && refused.Failed == refused.Errors.Count(static line => line is
         {
             Code: ApiCode.Conflict,
@@ -334,7 +326,7 @@ internal static class RestoreCommand
 
         // The node's message repeats the first line, or goes on with what an import without a check would write.
         var message = error.Envelope.Message ?? "";
-        if (RefusesOnlyLines(error, refused))
+        if (RefusesOnlyLines(error))
             message = $"{refused.Failed} of {Words.Count(refused.Lines, "line")} cannot be restored";
         else if (refused.DryRun)
             message = ImportProgress.CauseOf(message);

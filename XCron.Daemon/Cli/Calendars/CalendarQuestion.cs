@@ -39,13 +39,13 @@ internal static class CalendarQuestion
             return dryRun;
         }
 
-        // There is no plan for a new calendar, with --yes, or from a node of 0.3. So compare just before the write.
+        // There is no plan for a new calendar, with --yes, or without a change. So compare just before the write.
         if (TextOf(await FindAsync(cli, dryRun.Data.Name)) != TextOf(stored))
             throw new CommandException(ExitCode.Failed, "the calendar has changed meanwhile; try again");
         return await cli.Api.SendAsync<CalendarResponse>(ApiRequest.Post("setCalendar", request, isRepeatable: true));
     }
 
-    /// <returns>The plan of a dry run. A node of 0.3 has none.</returns>
+    /// <returns>The plan of a dry run. Null if nothing would change.</returns>
     private static async Task<string?> ApplyAsync(Invocation cli, JsonObject body, bool isDryRun)
     {
         body["dry_run"] = isDryRun;

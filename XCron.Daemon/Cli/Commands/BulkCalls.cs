@@ -37,19 +37,12 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
         return (await cli.Api.SendAsync<ChangeTasksResponse>(request)).Data;
     }
 
-    /// <summary>
-    /// A dry run that lists all its tasks. Null for a node of 0.3, and during an upgrade from 0.2.
-    /// A wrong filter gets null too, and the next call with it gets the error.
-    /// </summary>
-    public async Task<ChangeTasksResponse?> ListAsync(JsonObject filters)
+    /// <summary>A dry run that lists all its tasks.</summary>
+    public async Task<ChangeTasksResponse> ListAsync(JsonObject filters)
     {
         try
         {
             return await SendAsync(filters, isDryRun: true, listsIds: true);
-        }
-        catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.Conflict or ApiCode.NoSuchPath)
-        {
-            return null;
         }
         catch (ApiException error) when (error.Code == ApiCode.TooLarge)
         {
@@ -66,7 +59,7 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
         Dictionary<string, string> elements = [];
         foreach (var ids in tasks.Select(task => task.TaskId).Chunk(ApiLimits.MaxTaskIds))
         {
-            foreach (var element in (await ListAsync(Only(ids)))?.TaskIds ?? [])
+            foreach (var element in (await ListAsync(Only(ids))).TaskIds ?? [])
                 elements[IdOf(element)] = element;
         }
 
@@ -127,7 +120,7 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
         try
         {
             var shown = plan.TaskIds!.Select(IdOf).ToHashSet();
-            if ((await ListAsync(filters))?.TaskIds?.Count(each => !shown.Contains(IdOf(each))) is > 0 and var others)
+            if ((await ListAsync(filters)).TaskIds?.Count(each => !shown.Contains(IdOf(each))) is > 0 and var others)
             {
                 cli.Terminal.Warn(
                     $"left alone: {Words.Count(others, "task")} that did not match yet when the question came. "

@@ -99,11 +99,6 @@ internal sealed class ChangeCommand(string verb)
 
         // Only the tasks that the user has seen may be changed. So before a question, the node lists their ids.
         var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
-
-        // A node of 0.3 lists no ids. The command then remembers the matching tasks, and compares them after the yes.
-        var snapshot = cli.Asks && !cli.IsDryRun && listed is null
-            ? await TaskSnapshot.TakeAsync(cli.Api, TaskFilters.Query(cli))
-            : null;
         var plan = listed ?? await calls.SendAsync(filters, isDryRun: true);
         if (plan.Changed == 0 || cli.IsDryRun)
         {
@@ -115,10 +110,7 @@ internal sealed class ChangeCommand(string verb)
 
         foreach (var line in LinesOf(cli, plan))
             cli.Terminal.Note(line);
-        await cli.ConfirmAsync(
-            $"{Verb} {Count(plan)}?",
-            "the list of matching tasks",
-            () => snapshot?.CoversAllAsync() ?? Task.FromResult(true));
+        await cli.ConfirmAsync($"{Verb} {Count(plan)}?");
         var done = listed is null ? await calls.SendAsync(filters, isDryRun: false) : await calls.ChangeAsync(listed);
         Say(cli, $"{Verb}d {Count(done)}{Unchanged(done)}.");
         if (done.RunsNow > 0)
@@ -199,8 +191,8 @@ internal sealed class ChangeCommand(string verb)
     /// <param name="match">What to return if it is deleted.</param>
     /// <param name="shown">
     /// By id, the element of task_ids that a dry run has returned before the question. It names the task as it was
-    /// then, so the node refuses it after an edit. An element is missing if the dry run refused the task, or if the
-    /// node has 0.3. The command then compares the task by itself.
+    /// then, so the node refuses it after an edit. An element is missing if the dry run refused the task. The command
+    /// then compares the task by itself.
     /// </param>
     private async Task<MatchedTask?> DeleteShownAsync(
         Invocation cli, TaskResponse task, MatchedTask match, Dictionary<string, string> shown)

@@ -64,8 +64,6 @@ internal static class DismissCommand
         var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];
         var isTimeGiven = at is not null || until is not null;
         var time = at ?? until ?? FindBlockingTime(cli, task, steps) ?? await FindOnlyAsync(cli, task);
-        if (isTimeGiven && await OlderServer.IsInUseAsync(cli.Api, task))
-            time = await OlderServer.ExactTimeAsync(cli.Api, task, time);
 
         // The field followers of dismissRun: what becomes of this time in the later steps.
         var followers = steps.Count > 1 ? "dismiss" : cli.Get(Continue) ? "run" : null;
@@ -104,7 +102,7 @@ internal static class DismissCommand
         if (Holdup.Of(task) is not { } holdup)
             return null;
         if (!steps.Exists(step => step.TaskId == holdup.Root.TaskId))
-            throw holdup.Refuse(cli, $"{task.Label} waits for another task; name that task, or use --at or --until");
+            throw holdup.Refuse($"{task.Label} waits for another task; name that task, or use --at or --until");
         return holdup.Root.ScheduledTime;
     }
 

@@ -84,7 +84,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     private static bool HasDismissedTimeOf(TaskResponse step, DismissResponse response) =>
         response.Steps?.Any(one => one.TaskId == step.TaskId && one.Dismissed > 0) ?? response.Dismissed > 0;
 
-    /// <summary>Shows the warnings of a dry run. A node before 0.8 refuses dry_run; that error is ignored.</summary>
+    /// <summary>Shows the warnings of a dry run.</summary>
     private async Task ShowWarningsAsync(bool skips)
     {
         var body = BodyOf(skips);
@@ -95,8 +95,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         }
         catch (ApiException error) when (!error.IsTemporary)
         {
-            if (!error.Message.Contains("dry_run", StringComparison.Ordinal))
-                cli.Terminal.Warn($"the node would refuse this: {error.Message}");
+            cli.Terminal.Warn($"the node would refuse this: {error.Message}");
         }
     }
 
@@ -159,16 +158,8 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     /// <summary>The times that the dismissal ends. Without in_order, open and coming ones are still sent.</summary>
     private async Task<List<Moment>> ListAsync(TaskResponse task)
     {
-        try
-        {
-            return await Read("unsettled").Concat(task.IsInOrder ? Read("due") : AsyncEnumerable.Empty<Moment>())
-                .Distinct().OrderBy(static one => one.UnixMs).ToListAsync(cli.Interrupt);
-        }
-        catch (ApiException error) when (error.Code == ApiCode.BadRequest)
-        {
-            // A node of 0.4 has no such list.
-            return [];
-        }
+        return await Read("unsettled").Concat(task.IsInOrder ? Read("due") : AsyncEnumerable.Empty<Moment>())
+            .Distinct().OrderBy(static one => one.UnixMs).ToListAsync(cli.Interrupt);
 
         IAsyncEnumerable<Moment> Read(string status) => cli.Api.ListRuns(
             [

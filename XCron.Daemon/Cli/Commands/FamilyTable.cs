@@ -12,10 +12,9 @@ internal static class FamilyTable
     /// <summary>Null if no family has several tasks, because a list of the tasks is then just as short.</summary>
     public static async Task<FamilyListResponse?> ReadAsync(ApiClient api, params (string, string?)[] filters)
     {
-        // A node before 0.9 refuses merge.
-        var found = await api.TryReadAsync<FamilyListResponse>("listFamilies", [.. filters, ("merge", "true")])
-            ?? await api.TryReadAsync<FamilyListResponse>("listFamilies", filters);
-        return found?.OtherTasks > 0 || found?.Families.Any(static family => family.Tasks > 1) == true ? found : null;
+        var request = ApiRequest.Get("listFamilies", [.. filters, ("merge", "true")]);
+        var found = (await api.SendAsync<FamilyListResponse>(request)).Data;
+        return found.OtherTasks > 0 || found.Families.Any(static family => family.Tasks > 1) ? found : null;
     }
 
     public static void Show(Invocation cli, FamilyListResponse list, int rows)

@@ -1,4 +1,3 @@
-using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.StatusMessages;
 
@@ -73,32 +72,24 @@ internal sealed record Holdup(TaskTime Root)
         {
             if (await ReadAsync(cli.Api, task) is not { } holdup)
                 throw;
-            throw holdup.Refuse(cli, error.Envelope.Reason == ApiReason.EarlierTimeOpen
+            throw holdup.Refuse(error.Envelope.Reason == ApiReason.EarlierTimeOpen
                 ? $"{task.Label} is in order, and an earlier run is unresolved; nothing was sent (code {error.Code})"
                 : error.Message);
         }
     }
 
-    public CommandException Refuse(Invocation cli, string message) =>
-        new(ExitCode.Failed, message) { Details = [Describe(cli.Times)] };
+    public CommandException Refuse(string message) => new(ExitCode.Failed, message) { Details = [Describe()] };
 
     public bool Is(TaskRunResponse row) => row.TaskId == Root.TaskId && row.ScheduledTime == Root.ScheduledTime;
 
     /// <summary>The node's message on one line, with its command.</summary>
-    /// <param name="times">For a node before 0.6, which sends no message.</param>
     /// <param name="shownId">The task that the person is already looking at.</param>
-    public string Describe(LocalTimes times, string? shownId = null)
+    public string Describe(string? shownId = null)
     {
-        if (Root.Message is null)
-        {
-            return $"The run of {Label ?? "another team's task"} for {times.WithOffset(Root.ScheduledTime)} has not "
-                + $"succeeded ({Root.Cause}), and blocks {Words.Count(Root.Waiting, "later run")}.";
-        }
-
         // Do not advise "xcron get" for the task that the person is already looking at.
         var advisesShownTask =
             Root.TaskId == shownId && Root.Next?.Command?.StartsWith("xcron get ", StringComparison.Ordinal) == true;
-        return Words.OnOneLine(Root.Message, advisesShownTask ? null : Root.Next?.Command)
+        return Words.OnOneLine(Root.Message!, advisesShownTask ? null : Root.Next?.Command)
             + (advisesShownTask && Root.Next!.Action == NextActions.FixService
                 ? $" To try now: xcron retry {CommandLines.TargetOf(Root.Name, Root.TaskId!)}"
                 : "");

@@ -34,18 +34,7 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
         var filters = TaskFilters.Body(cli);
         var runState = (string?)filters["state"] == TaskWords.Retrying ? TaskWords.Retrying : null;
         var calls = new BulkCalls(cli, action, until) { RunState = runState };
-        var older = default(OlderRepair);
-        ChangeTasksResponse plan;
-        try
-        {
-            plan = await calls.SendAsync(filters, isDryRun: true, listsIds: cli.Asks && !cli.IsDryRun);
-        }
-        catch (ApiException error) when (OlderRepair.IsNeeded(cli, error))
-        {
-            older = new OlderRepair(cli, Retries, until);
-            plan = await older.PlanAsync();
-        }
-
+        var plan = await calls.SendAsync(filters, isDryRun: true, listsIds: cli.Asks && !cli.IsDryRun);
         foreach (var task in plan.Tasks.Take(MaxNamed))
             cli.Terminal.Note($"  {task.Name ?? task.TaskId}  {task.Error}".TrimEnd());
         if (plan.Changed > MaxNamed)
@@ -58,8 +47,6 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
             return Report(plan);
 
         await cli.ConfirmAsync($"{(Retries ? "Retry" : "Dismiss")} {what}?");
-        if (older is not null)
-            return Report(await older.RepairAsync());
 
         // With --yes, the dry run has listed no ids, so the filters are sent again.
         if (plan.TaskIds is null)

@@ -22,11 +22,15 @@ internal sealed record RepairRequest(string TaskId, Moment Time)
 
     /// <summary>Retries all that a task has not done, from a time on, as far as it has room.</summary>
     public static async Task<ChangeResponse> SendAllAsync(
-        ApiClient api, string taskId, Moment? from, bool isDryRun = false)
+        ApiClient api, string taskId, Moment from, bool isDryRun = false)
     {
-        var body = new JsonObject { ["task_id"] = taskId, ["all"] = true, ["dry_run"] = isDryRun };
-        if (from is not null)
-            body["scheduled_time"] = from.ToApi();
+        var body = new JsonObject
+        {
+            ["task_id"] = taskId,
+            ["all"] = true,
+            ["dry_run"] = isDryRun,
+            ["scheduled_time"] = UnixTime.Format(from.UnixMs),
+        };
         return (await api.SendAsync<ChangeResponse>(ApiRequest.Post("retryRun", body, isRepeatable: isDryRun))).Data;
     }
 

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Cli.Commands;
 
 internal static class RetryCommand
 {
-    public const string Advice = "To retry that run, give its id to xcron retry.";
+    private const string Advice = "To retry that run, give its id to xcron retry.";
 
     private static readonly Argument<string> Task =
         TaskLookup.Argument("A name or an id, or the id of a run", isOptional: true);
@@ -68,13 +68,6 @@ internal static class RetryCommand
         var dates = await TaskDates.OfAsync(cli, task, At);
         at = await dates.GetRunAsync(At, task);
         dates.ShowInZone();
-        if (await OlderServer.IsInUseAsync(cli.Api, task))
-        {
-            return cli.Get(All)
-                ? throw new CommandException(ExitCode.Failed, "--all needs a node of 0.6 or later; use --at")
-                : await OlderServer.RetryAsync(cli, task, named?.Data, at);
-        }
-
         if (cli.Get(All))
             return await new TaskRepair(cli, task).RunAsync();
 
@@ -121,7 +114,7 @@ internal static class RetryCommand
     {
         var holder = (await cli.Api.FindByIdAsync(next.TaskId ?? ""))?.Data;
         if (holder is null or { Paused: true })
-            throw new Holdup(next).Refuse(cli, $"{task.Label} waits for another task; nothing was sent");
+            throw new Holdup(next).Refuse($"{task.Label} waits for another task; nothing was sent");
         cli.Terminal.Note($"{task.Label} waits for {cli.NameOf(next)}.");
         return holder;
     }

@@ -57,13 +57,6 @@ internal static class RunCommand
 
     private static async Task<int> StartWithOwnBodyAsync(Invocation cli, TaskResponse task, OwnBody own)
     {
-        if (await OlderServer.IsInUseAsync(cli.Api, task))
-        {
-            throw new CommandException(
-                ExitCode.Failed,
-                $"--{own.Field} needs xcron 0.5 or later, and {cli.Api.Node} is older; nothing was sent");
-        }
-
         if (!task.IsManual && (task.Outstanding > 0 || task.OpenFailure is not null || task.Followers?.Any() == true))
             cli.Terminal.Note("A run with its own body replaces no scheduled run, and starts no followers.");
         var what = $"{task.Label} with {own.Describe(cli)}";
@@ -113,7 +106,7 @@ internal static class RunCommand
         else if (at is not null)
             body["scheduled_time"] = at.ToApi();
         if (cli.IsDryRun && Holdup.Of(task) is { } holdup)
-            cli.Terminal.Warn($"the node refuses a run for now or a later time. {holdup.Describe(cli.Times)}");
+            cli.Terminal.Warn($"the node refuses a run for now or a later time. {holdup.Describe()}");
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(toRepeat is null ? "run" : "repeat")} {what}.", body);
 
@@ -168,7 +161,7 @@ internal static class RunCommand
         // Say what blocks the task, unless this command has just started the blocking run.
         if (!hasFailed && (reply.Data.Existing || task.NextRepair?.ScheduledTime != reply.Data.ScheduledTime)
             && await Holdup.ReadAsync(cli.Api, task) is { } holdup)
-            cli.Terminal.Note(holdup.Describe(cli.Times, task.TaskId));
+            cli.Terminal.Note(holdup.Describe(task.TaskId));
         if (cli.Get(Wait))
             return await new RunFollower(cli, task, runId).FollowAsync();
         return hasFailed ? ExitCode.Failed : ExitCode.Ok;
@@ -202,11 +195,9 @@ internal static class RunCommand
     {
         var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
 
-        // Without next_repair, the failure needs no retry any more. But a node before 0.5 never sends that field.
-        if (failed is null or { Dismissed: true }
-            || (task.NextRepair is null && !await OlderServer.IsInUseAsync(cli.Api, task)))
+        // Without next_repair, the failure needs no retry any more.
+        if (failed is null or { Dismissed: true } || task.NextRepair is not { ScheduledTime: var time })
             return;
-        var time = task.NextRepair?.ScheduledTime ?? failed.ScheduledTime;
         cli.Terminal.Warn(
             $"the run of {task.Label} for {cli.Times.WithOffset(time)} has failed. A run for now has "
             + $"another time and id. To try the failed one again: xcron retry {task.Label}");
@@ -243,7 +234,7 @@ internal static class RunCommand
     /// Asks if the task was not due at this time. The id of a run contains its scheduled time. A time in the wrong zone
     /// gives another id, so the service could do the work of a day twice.
     /// </summary>
-    public static async Task CheckDueTimeAsync(Invocation cli, TaskResponse task, Moment at)
+    private static async Task CheckDueTimeAsync(Invocation cli, TaskResponse task, Moment at)
     {
         if (at.UnixMs > cli.Times.Now.UnixMs)
             throw CommandException.Usage($"--at is {cli.Times.Full(at)}; must be in the past");

@@ -34,7 +34,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
             // Stop waiting if the run is blocked, or is itself the blocking one, and only a person can change that.
             if (_holdup is { IsStuck: true } && (run.Data.WaitsFor is not null || _holdup.Is(run.Data)))
-                throw _holdup.Refuse(cli, $"the run {runId} stays open, but does not go on by itself");
+                throw _holdup.Refuse($"the run {runId} stays open, but does not go on by itself");
             await Task.Delay(pause, cli.Time, cli.Interrupt);
         }
     }

@@ -132,7 +132,7 @@ internal static class RunsCommand
 
         // A single task shows its own holdup. In a list of all tasks, the holdups are looked up for the noted runs.
         foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, maybeBlocked))
-            cli.Terminal.Note(Styled.Yellow(holdup.Describe(cli.Times, task?.TaskId)));
+            cli.Terminal.Note(Styled.Yellow(holdup.Describe(task?.TaskId)));
         if (runIdWithLog is not null && isForPeople)
             cli.Terminal.Note(Styled.Dim($"For the log of a run: xcron get {runIdWithLog}"));
         if (table.IsEmpty)

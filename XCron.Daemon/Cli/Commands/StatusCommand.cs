@@ -30,7 +30,7 @@ internal static class StatusCommand
         if (cli.IsJson)
             cli.Terminal.Json(JsonOf(health, problems, notices).ToJsonString());
         else
-            await ShowAsync(cli, health, problems, notices);
+            Show(cli, health, problems, notices);
 
         // The leader can be lost between the two reads above, so both are asked whether there is one.
         return problems switch
@@ -41,7 +41,7 @@ internal static class StatusCommand
         };
     }
 
-    private static async Task ShowAsync(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
+    private static void Show(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
     {
         var terminal = cli.Terminal;
 
@@ -63,7 +63,6 @@ internal static class StatusCommand
             terminal.Line(Styled.Dim("   A pipe or --json shows the details."));
 
         terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief))]);
-        await OlderStatus.ShowAsync(cli, health, problems);
         terminal.Line();
         var anchors = isBrief ? [] : causes.Select(index => $"#{problems[index].Kind}").Distinct();
         var entries = anchors.Select(anchor => (Label: "manual", Text: cli.Api.Node + ProblemsPage + anchor));
@@ -77,9 +76,8 @@ internal static class StatusCommand
         if (found.CausedBy is not null)
             return [(" ", Styled.Dim($"As a result: {lines[0]}"))];
 
-        // A node of 0.5 sends one sentence with a full stop, which already says since when. Later nodes begin with a
-        // title, which gets the time here, except for an outage.
-        var needsTime = found.Kind != FindingKinds.Outage && !lines[0].EndsWith('.');
+        // The first line is a title, which gets the time here, except for an outage.
+        var needsTime = found.Kind != FindingKinds.Outage;
         var since = found.Since is { } began && needsTime ? $", since {cli.Times.ShortWithOffset(began)}" : "";
 
         var next = found.Next?.Command is { } command ? $"Next: {cli.WithProgramName(command)}" : null;

@@ -49,8 +49,7 @@ internal static partial class TaskLookup
 
     /// <summary>Whether the task still exists, and nobody has edited it since it was read.</summary>
     public static async Task<bool> IsUnchangedAsync(this ApiClient api, TaskResponse task) =>
-        await api.FindByIdAsync(task.TaskId) is { } now
-        && TaskSnapshot.FingerprintOf(now.Data) == TaskSnapshot.FingerprintOf(task);
+        await api.FindByIdAsync(task.TaskId) is { } now && FingerprintOf(now.Data) == FingerprintOf(task);
 
     /// <summary>Asks about a task. The yes does not count if the task was edited or replaced meanwhile.</summary>
     public static Task ConfirmAsync(this Invocation cli, TaskResponse task, string question) =>
@@ -96,25 +95,26 @@ internal static partial class TaskLookup
             ? key
             : "name";
 
-    /// <summary>Up to five names in the history that have the text as whole words. None on an older server.</summary>
+    /// <summary>Up to five names in the history that have the text as whole words.</summary>
     public static async Task<string[]> FindPastNamesAsync(this ApiClient api, string text)
     {
         const int MaxRows = 1000;
         const int MaxNames = 5;
         var whole = AsWords(text);
-        try
-        {
-            return await api.ListHistory([("q", text)], MaxRows).ReadAsync().Select(static row => row.Data.Name ?? "")
-                .Where(name => AsWords(name).Contains(whole, StringComparison.OrdinalIgnoreCase))
-                .Distinct().Take(MaxNames).ToArrayAsync();
-        }
-        catch (ApiException error) when (error.Code == ApiCode.BadRequest)
-        {
-            return [];
-        }
+        return await api.ListHistory([("q", text)], MaxRows).ReadAsync().Select(static row => row.Data.Name ?? "")
+            .Where(name => AsWords(name).Contains(whole, StringComparison.OrdinalIgnoreCase))
+            .Distinct().Take(MaxNames).ToArrayAsync();
 
         static string AsWords(string name) =>
             $" {string.Concat(name.Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : ' ')).Trim()} ";
+    }
+
+    /// <summary>Changes with an edit, a pause and a resume, but not with a run.</summary>
+    private static string FingerprintOf(TaskResponse task)
+    {
+        var options = task.Options.OrderBy(option => option.Key, StringComparer.Ordinal)
+            .Select(option => $"{option.Key}={option.Value.Parse().GetRawText()}");
+        return $"{task.Format}\n{task.Paused}\n{string.Join('\n', options)}";
     }
 
     private static string? HistoryIdOf(string text)
@@ -126,7 +126,7 @@ internal static partial class TaskLookup
         return text.All(char.IsAsciiDigit) ? "task_id" : null;
     }
 
-    /// <summary>The latest rows. There are none if the history cannot answer, as on an older server.</summary>
+    /// <summary>The latest rows. There are none if the history cannot answer.</summary>
     private static async Task<PastRunResponse[]> ReadHistoryAsync(this ApiClient api, string text)
     {
         const int MaxRows = 10;
@@ -159,7 +159,7 @@ internal static partial class TaskLookup
     private static async Task<CommandException> NotFoundAsync(ApiClient api, string text)
     {
         var message = $"there is no task \"{text}\"";
-        var key = text.All(char.IsAsciiDigit) ? "task_id" : "name";
+        var key = HistoryIdOf(text) == "task_id" ? "task_id" : "name";
         var journal = IsName(text) ? await api.TryReadAsync<JournalResponse>("listChanges", (key, text)) : null;
         var history = IsName(text) ? await api.ReadHistoryAsync(text) : [];
         if (journal?.Changes.FirstOrDefault(static one => one.Kind == "task") is { Action: "delete" } deletion)

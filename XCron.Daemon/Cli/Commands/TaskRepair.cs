@@ -72,7 +72,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
             JsonElement.Parse(result.ToJsonString()));
         var holdup = await Holdup.ReadAsync(cli.Api, task);
         if (holdup is not null)
-            cli.Terminal.Note(holdup.Describe(cli.Times));
+            cli.Terminal.Note(holdup.Describe());
         var isComplete = inDoubt + leftOut + failed == 0;
         return isComplete && holdup is not { IsStuck: true } ? ExitCode.Ok : ExitCode.Failed;
     }
@@ -121,15 +121,15 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     {
         try
         {
-            var next = (Moment?)rows[0].ScheduledTime;
+            var next = rows[0].ScheduledTime;
             var lastMs = rows[^1].ScheduledTime.UnixMs;
             for (var waitingSince = cli.Time.GetTimestamp(); ;)
             {
                 var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, next);
                 _started += response.Started ?? 0;
-                next = response.ScheduledTime;
-                if (next is not { } time || time.UnixMs > lastMs)
+                if (response.ScheduledTime is not { } time || time.UnixMs > lastMs)
                     return;
+                next = time;
                 waitingSince = response.Started > 0 ? cli.Time.GetTimestamp() : waitingSince;
                 await WaitForRoomAsync(cli.Time.GetElapsedTime(waitingSince));
             }
@@ -145,7 +145,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     {
         const string NoRoom = "the task has no room for more open runs";
         if (await Holdup.ReadAsync(cli.Api, task) is { IsStuck: true } holdup)
-            throw holdup.Refuse(cli, NoRoom);
+            throw holdup.Refuse(NoRoom);
         if (waited >= MaxWaitForRoom && !cli.Get(RunCommand.Wait))
             throw new CommandException(ExitCode.Failed, NoRoom);
         cli.Terminal.Warn($"{NoRoom}; waiting until some have ended");

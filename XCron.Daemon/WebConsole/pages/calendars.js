@@ -241,8 +241,9 @@ async function confirmSave(draft, request) {
   const days = firstOf(changed.map(date => `${longDate(date)}: ${draft.isWorking(date) ? words.working : words.off}`));
   const { effect } = await post('setCalendar', { ...request, dry_run: true });
 
-  // A node of 0.3 does not say what the change does.
-  const runs = effect ? describeEffect(effect) : { loss: words.saveLoss(number(stored.tasks)) };
+  // The calendar was deleted meanwhile, so no task uses it.
+  if (!effect) return true;
+  const runs = describeEffect(effect);
   return confirmLoss({ title: words.saveTitle(stored.name), subject: days, ...runs, action: text.action.save });
 }
 

@@ -130,7 +130,8 @@ function effectOfResume(answers) {
 
 /** The node lists the tasks as they are before the question, and deletes only those. @param {Known[]} tasks */
 export async function remove(tasks) {
-  const plan = await listForDelete(tasks);
+  const plan = await listForDelete(tasks).catch(sayFailure);
+  if (!plan) return false;
   const question = { title: text.remove.title(named(tasks)), loss: text.remove.loss, action: text.action.remove };
   if (!await confirmLoss(question)) return false;
 
@@ -158,11 +159,11 @@ export async function remove(tasks) {
   return count > 0;
 }
 
-/** Empty during an upgrade from 0.2. @param {Known[]} tasks @returns {Promise<string[]>} */
+/** @param {Known[]} tasks @returns {Promise<string[]>} */
 async function listForDelete(tasks) {
   const lists = await Promise.all(chunks(tasks.map(task => task.task_id), TasksInOneCall).map(task_ids =>
-    post('changeTasks', { action: 'delete', task_ids, dry_run: true, list_ids: true }).catch(() => null)));
-  return lists.flatMap(list => list?.task_ids ?? []);
+    post('changeTasks', { action: 'delete', task_ids, dry_run: true, list_ids: true })));
+  return lists.flatMap(list => list.task_ids ?? []);
 }
 
 /** A task can be deleted only after its followers. @param {Known[]} tasks */

@@ -38,8 +38,6 @@ const english = {
   discard: 'Discard',
   taken: (name = '') => `There is already a calendar ${name}.`,
   saveTitle: (name = '') => `Change the calendar ${name}?`,
-  saveLoss: (count = '') => `${count === '1' ? '1 task follows' : `${count} tasks follow`} the change at once. `
-    + 'A run that moves into the past is late, and may start now.',
   affected: (count = '') => `This changes the runs of ${count} ${count === '1' ? 'task' : 'tasks'}.`,
   unaffected: 'No coming run changes.',
   zone: (zone = '') => ` Times are in ${zone}.`,
@@ -89,7 +87,6 @@ const chinese = {
   discard: '放弃修改',
   taken: name => `已经有名为 ${name} 的日历。`,
   saveTitle: name => `修改日历 ${name}？`,
-  saveLoss: count => `${count} 个任务会立即按新的日历执行。改期到过去的执行算作迟到，可能马上开始。`,
   affected: count => `${count} 个任务的执行会改变。`,
   unaffected: '之后的执行都不会改变。',
   zone: zone => `时间按 ${zone} 显示。`,
