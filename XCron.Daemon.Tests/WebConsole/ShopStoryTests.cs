@@ -27,7 +27,10 @@ internal sealed partial class ShopStoryTests
         _daemons = new DaemonGroup();
         _node = await _daemons.StartOneAsync(prepare: static node => node.Environment["TZ"] = "Asia/Shanghai");
         string[] arguments =
-            ["run", "--project", "bench/Demo", "--disable-build-servers", "--api", _node.HttpAddress, "--port", "0"];
+        [
+            "run", "--project", "docs/examples/demo", "--disable-build-servers", "--api", _node.HttpAddress,
+            "--port", "0",
+        ];
         _demo = Process.Start(new ProcessStartInfo("dotnet", arguments)
         {
             WorkingDirectory = DocumentsTests.Root,
