@@ -62,9 +62,9 @@ internal sealed class ManagementTests
     [Test]
     public async Task The_client_has_every_field_of_a_task_in_the_OpenAPI_document()
     {
-        var document = JsonNode.Parse((await _server.GetAsync("/openapi/v1.json")).GetRawText())!;
-        var schema = document["paths"]!["/xcron/createTasks"]!["post"]!["requestBody"]!["content"]!["application/json"]!
-            ["schema"]!["properties"]!["tasks"]!["items"]!;
+        var document = JsonNode.Parse((await _server.GetAsync("/openapi/v2.json")).GetRawText())!;
+        var request = document["paths"]!["/xcron/createTasks"]!["post"]!["requestBody"]!["content"]!;
+        var schema = Resolve(request["application/json"]!["schema"]!)["properties"]!["tasks"]!["items"]!;
         var fields = new TaskFields("http://shop", System.Text.Json.JsonSerializerOptions.Web);
 
         var withBody = XCronTask.Cron("a", Yearly, "/", new { }, new() { MaxAttempts = 1 });
@@ -73,8 +73,12 @@ internal sealed class ManagementTests
 
         Assert.That(sent, Is.EquivalentTo(PathsOf(schema, "properties")).And.Contain("callback.url"));
 
-        static IEnumerable<string> PathsOf(JsonNode node, string? inner) =>
-            from field in (inner is null ? node : node[inner]) as JsonObject ?? []
+        JsonNode Resolve(JsonNode node) => node["$ref"] is { } reference
+            ? document["components"]!["schemas"]![reference.ToString().Split('/')[^1]]!
+            : node;
+
+        IEnumerable<string> PathsOf(JsonNode node, string? inner) =>
+            from field in (inner is null ? node : Resolve(node)[inner]) as JsonObject ?? []
             from path in PathsOf(field.Value!, inner).Select(path => $"{field.Key}.{path}").DefaultIfEmpty(field.Key)
             select path;
     }

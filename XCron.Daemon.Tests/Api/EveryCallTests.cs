@@ -89,7 +89,7 @@ internal sealed class EveryCallTests
     [TestCaseSource(nameof(Calls))]
     public async Task Each_call_refuses_a_parameter_that_it_does_not_know(ApiCall call)
     {
-        if (call == ApiCalls.OpenApi || call == ApiCalls.ExactOpenApi)
+        if (call == ApiCalls.OpenApi)
             return;
         var method = call.Method;
 

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Tests.Api;
 /// <summary>Gives /openapi/v2.json to a public validator of JSON Schema.</summary>
 internal sealed partial class ExactOpenApiTests
 {
-    private static readonly JsonNode Document = JsonNode.Parse(OpenApiDocument.Write("1", isExact: true))!;
+    private static readonly JsonNode Document = JsonNode.Parse(OpenApiDocument.Write("1"))!;
     private static readonly ConcurrentDictionary<string, JsonSchema> Schemas = [];
 
     [Test]
@@ -90,10 +90,6 @@ internal sealed partial class ExactOpenApiTests
             components.Select(static one => one.Key),
             Is.SupersetOf((string[])["CreateTaskRequest", "CreateTaskRequestCallback", "CreateTaskResponse", "Task"]));
     }
-
-    [Test]
-    public void Version_1_keeps_its_simple_types() => Assert.That(
-        Regex.Count(Encoding.UTF8.GetString(OpenApiDocument.Write("1")), "\"(oneOf|enum|minimum|pattern)\":"), Is.Zero);
 
     private static JsonNode TaskWith(string path, string value)
     {

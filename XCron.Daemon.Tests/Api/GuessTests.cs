@@ -82,20 +82,6 @@ internal sealed partial class GuessTests
         Assert.That(world.Calls.Select(static call => call.Time), Is.EqualTo(["1799999000"]), import.ToString());
     }
 
-    [TestCase("v1", true)]
-    [TestCase("v2", false)]
-    public async Task Only_the_old_document_requires_the_type(string version, bool isRequired)
-    {
-        var context = ApiHost.Request("GET", $"/openapi/{version}.json");
-        await _host.Endpoints.HandleAsync(context);
-        var document = System.Text.Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
-
-        Assert.That(
-            JsonNode.Parse(document)!["paths"]![Create]!["post"]!["requestBody"]!.ToJsonString()
-                .Contains("\"required\":[\"type\""),
-            Is.EqualTo(isRequired));
-    }
-
     [TestCase($$""" "cron": "0 1 * * *", {{Callback}} """, """ "format": "0 1 * * *" """)]
     [TestCase($$""" "run_at": "2030-12-24T08:00Z", {{Callback}} """, """ "format": "2030-12-24T08:00Z" """)]
     [TestCase($$""" "Upstash-Delay": "30m", {{Callback}} """, """ "format": "+30m" """)]
@@ -211,6 +197,7 @@ internal sealed partial class GuessTests
     [TestCase("GET /livez", "GET /livez on port")]
     [TestCase("GET /metrics", "GET /metrics on port")]
     [TestCase("GET /openapi.json", "GET /openapi/v2.json")]
+    [TestCase("GET /openapi/v1.json", "GET /openapi/v2.json")]
     [TestCase("GET /swagger/index.html", "GET /openapi/v2.json")]
     [TestCase("GET /docs", "open /manual in a browser")]
     [TestCase("GET /xcron/getTask", "GET /xcron/queryTask")]

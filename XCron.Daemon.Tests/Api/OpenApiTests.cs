@@ -12,7 +12,7 @@ namespace XCron.Daemon.Tests.Api;
 internal sealed class OpenApiTests
 {
     private const string Task =
-        "type! format! callback! callback.url! callback.method callback.body callback.headers callback.timeout name " +
+        "type format! callback! callback.url! callback.method callback.body callback.headers callback.timeout name " +
         "callback.text callback.expect callback.ok_status " +
         "calendar day_off working_days title set done_within only_latest in_order needs " +
         "retry.for " +
@@ -84,7 +84,7 @@ internal sealed class OpenApiTests
             "apply",
             "post",
             "set! tasks queues calendars prune adopt dry_run plan note "
-                + Within("tasks", Task.Replace("type!", "type").Replace(" name ", " name! "))
+                + Within("tasks", Task.Replace(" name ", " name! "))
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
@@ -214,19 +214,21 @@ internal sealed class OpenApiTests
     private static readonly int[] CommonCodes = [0, 1000, 1031, 1060, 1061, 1099];
 
     private ApiHost _host = null!;
+    private JsonElement _served;
     private JsonElement _document;
 
     [OneTimeSetUp]
     public async Task SetUpAsync()
     {
         _host = new ApiHost();
-        var context = ApiHost.Request("GET", "/openapi/v1.json");
+        var context = ApiHost.Request("GET", "/openapi/v2.json");
         await _host.Endpoints.HandleAsync(context);
         await context.Response.CompleteAsync();
         Assert.That(context.Response.ContentType, Is.EqualTo("application/json"));
         var text = Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
         using var parsed = JsonDocument.Parse(text);
-        _document = parsed.RootElement.Clone();
+        _served = parsed.RootElement.Clone();
+        _document = InlinedOpenApi.Of(_served);
     }
 
     [Test]
@@ -236,7 +238,7 @@ internal sealed class OpenApiTests
             .SelectMany(path => path.Value.EnumerateObject().Select(method => (path.Name, Method: method.Name)));
 
         var expected = Contract.Select(call => ($"/xcron/{call.Name}", Method: call.Method))
-            .Append(("/openapi/v1.json", Method: "get")).Append(("/openapi/v2.json", Method: "get"));
+            .Append(("/openapi/v2.json", Method: "get"));
         Assert.That(paths, Is.EquivalentTo(expected));
         Assert.That(Contract.Select(call => call.Name).Intersect(CallsToCome), Is.Empty);
     }
@@ -278,8 +280,13 @@ internal sealed class OpenApiTests
         var update = OperationOf("updateTask").GetProperty("requestBody").GetProperty("content")
             .GetProperty("application/json").GetProperty("schema").GetProperty("properties");
 
-        Assert.That(update.GetProperty("deadline").GetProperty("type").GetRawText(), Does.Contain("\"null\""));
-        Assert.That(update.GetProperty("format").GetProperty("type").GetString(), Is.EqualTo("string"));
+        Assert.That(TypesOf("deadline"), Is.EqualTo(["number", "null", "string"]));
+        Assert.That(TypesOf("format"), Is.EqualTo(["string", "number"]));
+
+        IEnumerable<string?> TypesOf(string field) => update.GetProperty(field).GetProperty("oneOf").EnumerateArray()
+            .Select(static form => form.GetProperty("type"))
+            .SelectMany(static type => type.ValueKind == JsonValueKind.Array ? type.EnumerateArray().ToArray() : [type])
+            .Select(static type => type.GetString());
     }
 
     [Test]
@@ -294,7 +301,7 @@ internal sealed class OpenApiTests
                     && !data.TryGetProperty("properties", out _) && !data.TryGetProperty("$ref", out _)))
             .Select(static answer => answer.Name);
 
-        Assert.That(untyped, Is.EquivalentTo(["/xcron/events", "/openapi/v1.json", "/openapi/v2.json"]));
+        Assert.That(untyped, Is.EquivalentTo(["/xcron/events", "/openapi/v2.json"]));
     }
 
     [Test]
@@ -349,9 +356,9 @@ internal sealed class OpenApiTests
     [Test]
     public void Every_reference_leads_somewhere()
     {
-        var schemas = _document.GetProperty("components").GetProperty("schemas");
+        var schemas = _served.GetProperty("components").GetProperty("schemas");
 
-        foreach (var reference in ReferencesIn(_document).Distinct())
+        foreach (var reference in ReferencesIn(_served).Distinct())
         {
             Assert.That(reference, Does.StartWith("#/components/schemas/"));
             Assert.That(schemas.TryGetProperty(reference[21..], out _), Is.True, reference);
@@ -361,7 +368,7 @@ internal sealed class OpenApiTests
     [Test]
     public void It_needs_no_key_and_is_said_to_every_client() =>
         Assert.That(
-            _document.GetProperty("paths").GetProperty("/openapi/v1.json").GetProperty("get")
+            _document.GetProperty("paths").GetProperty("/openapi/v2.json").GetProperty("get")
                 .GetProperty("x-xcron-role").GetString(),
             Is.EqualTo("none"));
 

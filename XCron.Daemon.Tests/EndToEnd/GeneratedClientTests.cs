@@ -10,9 +10,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [Category("Slow")]
 [Category("Release")]
-[TestFixture("v1")]
-[TestFixture("v2")]
-internal sealed class GeneratedClientTests(string version) : DaemonFixture
+internal sealed class GeneratedClientTests : DaemonFixture
 {
     private const string CSharpProject = """
         <Project Sdk="Microsoft.NET.Sdk">
@@ -38,7 +36,8 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
         var xcron = new XCronApi(adapter).Xcron;
         var created = await xcron.CreateTask.PostAsync(new()
         {
-            Type = 2, Format = "+1h", Name = "typed", Callback = new() { Url = "http://127.0.0.1:1/settle" },
+            Type = 2, Format = new() { String = "+1h" }, Deadline = new() { String = "2h" }, Name = "typed",
+            Callback = new() { Url = "http://127.0.0.1:1/settle" },
         });
         string id = created!.Data!.TaskId!;
         var found = await xcron.QueryTask.GetAsync(ask => ask.QueryParameters.TaskId = id);
@@ -72,9 +71,6 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
         const deleted = await xcron.POST("/xcron/deleteTask", { body: { task_id: id } });
         const running: boolean = deleted.data!.data.running;
         console.log(`${found.data!.data.callback.url} ${attempts} ${running}`);
-        """;
-
-    private const string ExactTypes = """
 
         type Task = paths["/xcron/createTask"]["post"]["requestBody"]["content"]["application/json"];
         const right: Partial<Task> = { deadline: "2h", misfire: "skip", callback: { url: "u", body: { id: 1 } } };
@@ -96,7 +92,7 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
         _document = Path.Combine(_folder, "openapi.json");
         using var client = new HttpClient();
         await File.WriteAllBytesAsync(
-            _document, await client.GetByteArrayAsync(new Uri($"{_daemon.HttpAddress}/openapi/{version}.json")));
+            _document, await client.GetByteArrayAsync(new Uri($"{_daemon.HttpAddress}/openapi/v2.json")));
     }
 
     [TearDown]
@@ -115,10 +111,7 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
             Tool("kiota"), "generate", "-l", "CSharp", "-d", _document, "-c", "XCronApi", "-n", "Shop",
             "-o", Path.Combine(_folder, "client"), "--exclude-backward-compatible");
         await File.WriteAllTextAsync(Path.Combine(_folder, "shop.csproj"), CSharpProject);
-        var program = version == "v1"
-            ? CSharpProgram
-            : CSharpProgram.Replace("\"+1h\"", """new() { String = "+1h" }, Deadline = new() { String = "2h" }""");
-        await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), program);
+        await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), CSharpProgram);
 
         var output = await RunAsync("dotnet", "run", "--project", _folder, "--", _daemon.HttpAddress);
 
@@ -128,7 +121,6 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
     [Test]
     public async Task A_client_by_NSwag_with_the_command_of_the_guide_works_and_has_no_numbered_types()
     {
-        Assume.That(version, Is.EqualTo("v2"));
         var guide = await File.ReadAllTextAsync(Path.Combine(DocumentsTests.Root, "docs", "guides", "api.md"));
         var arguments = Regex.Match(guide, "^nswag ([^`]+)", RegexOptions.Multiline).Groups[1].Value;
         await RunAsync(Tool("nswag"), arguments.Split([' ', '\\', '\n'], StringSplitOptions.RemoveEmptyEntries));
@@ -146,8 +138,7 @@ internal sealed class GeneratedClientTests(string version) : DaemonFixture
     public async Task Types_by_openapi_typescript_compile_and_are_true()
     {
         await RunAsync(NodeTool("openapi-typescript"), _document, "-o", Path.Combine(_folder, "xcron.d.ts"));
-        await File.WriteAllTextAsync(
-            Path.Combine(_folder, "shop.mts"), TypeScriptProgram + (version == "v1" ? "" : ExactTypes));
+        await File.WriteAllTextAsync(Path.Combine(_folder, "shop.mts"), TypeScriptProgram);
         Directory.CreateSymbolicLink(Path.Combine(_folder, "node_modules"), Path.Combine(Tools, "node_modules"));
         await RunAsync(
             NodeTool("tsc"), "--strict", "--target", "es2022", "--module", "esnext", "--moduleResolution", "bundler",

@@ -53,7 +53,7 @@ internal sealed class SecretsTests : DaemonFixture
         var answers = new List<(HttpStatusCode Status, string Text)> { created, export };
         string[] reads =
         [
-            "/xcron/queryTask?name=signed", "/xcron/listTasks", "/xcron/cluster", "/xcron/stats", "/openapi/v1.json",
+            "/xcron/queryTask?name=signed", "/xcron/listTasks", "/xcron/cluster", "/xcron/stats", "/openapi/v2.json",
             "/xcron/previewSchedule?format=@daily", "/nowhere",
         ];
         foreach (var path in reads)

@@ -25,6 +25,6 @@ internal sealed record Subject(string Page, string Title, params string[] Calls)
         new(
             "cluster.md", "Cluster and backups",
             "cluster", "addPeer", "removePeer", "drainPeer", "transferLeader", "backup", "export", "import",
-            "acceptLoss", "whoami", "v1.json", "v2.json"),
+            "acceptLoss", "whoami", "v2.json"),
     ];
 }

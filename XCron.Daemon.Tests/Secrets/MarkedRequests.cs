@@ -89,7 +89,7 @@ internal sealed class MarkedRequests(string host)
         "previewSchedule" => ["format=@daily"],
         "listUpcoming" or "timeline" => ["from=-1h&to=%2B1h&step=600"],
         "listQueues" or "listCalendars" or "listTasks" or "listFamilies" or "listHistory" or "listChanges" or "export"
-            or "backup" or "cluster" or "stats" or "status" or "targets" or "listAlerts" or "whoami" or "v1.json"
+            or "backup" or "cluster" or "stats" or "status" or "targets" or "listAlerts" or "whoami"
             or "v2.json" => [""],
         var other => throw new NotSupportedException($"Add requests with secrets for {other}."),
     };

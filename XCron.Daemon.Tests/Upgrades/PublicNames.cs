@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;
@@ -11,7 +12,7 @@ internal static partial class PublicNames
     public static async Task<SortedSet<string>> OfAsync(DaemonProcess daemon)
     {
         var names = new SortedSet<string>(StringComparer.Ordinal);
-        var document = await daemon.GetAsync("/openapi/v1.json");
+        var document = InlinedOpenApi.Of(await daemon.GetAsync("/openapi/v2.json"));
         Collect(document, "api", names, document.GetProperty("components").GetProperty("schemas"));
         var help = await PrintAsync([.. daemon.Program, "--help"])
             + await PrintAsync([.. daemon.Program, "help", "settings"])
@@ -39,7 +40,7 @@ internal static partial class PublicNames
 
                     break;
                 case "$ref" when field.Value.GetString() == "#/components/schemas/TaskTime":
-                    // 0.5 wrote these fields out at each place.
+                    // The recorded names have these fields at each place.
                     Collect(schemas.GetProperty("TaskTime"), path, names, schemas);
                     break;
                 case "enum":

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Tests.Api;
 
@@ -11,7 +12,7 @@ internal sealed class AnswerTypesTests
 
     private const string Head = """
         // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
-        // /openapi/v1.json, which describes each field. Times are strings of unix seconds.
+        // /openapi/v2.json, which describes each field. Times are strings of unix seconds.
 
         """;
 
@@ -21,10 +22,11 @@ internal sealed class AnswerTypesTests
     [Test]
     public async Task The_types_of_the_console_are_those_of_the_api()
     {
-        var context = ApiHost.Request("GET", "/openapi/v1.json");
+        var context = ApiHost.Request("GET", "/openapi/v2.json");
         await new ApiHost().Endpoints.HandleAsync(context);
         await context.Response.CompleteAsync();
-        var types = new Generator().Write(JsonNode.Parse(((MemoryStream)context.Response.Body).ToArray())!);
+        var document = InlinedOpenApi.Of(JsonElement.Parse(((MemoryStream)context.Response.Body).ToArray()));
+        var types = new Generator().Write(JsonObject.Create(document)!);
 
         var generated = Path.Combine(AppContext.BaseDirectory, Path.GetFileName(FilePath));
         await File.WriteAllTextAsync(generated, types);

@@ -82,7 +82,7 @@ internal sealed class ReverseProxyTests : DaemonFixture
         await Expect(page.Button("Tasks")).ToHaveAttributeAsync("href", $"{prefix}/tasks");
         await Expect(page.Page.Locator("nav a[aria-current=page]")).ToHaveTextAsync("Cluster");
         using var client = new HttpClient();
-        var document = JsonElement.Parse(await client.GetStringAsync($"{root}/openapi/v1.json"));
+        var document = JsonElement.Parse(await client.GetStringAsync($"{root}/openapi/v2.json"));
         Assert.That(document.GetProperty("servers")[0].GetProperty("url").GetString(), Is.EqualTo(prefix));
         Assert.That((await daemon.GetAsync("/xcron/cluster")).GetProperty("code").GetInt32(), Is.Zero, "directly");
     }

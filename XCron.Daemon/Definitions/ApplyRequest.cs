@@ -16,7 +16,6 @@ internal sealed class ApplyRequest
             .. TaskJson.ItemFields.Fields.Select(static field => field with
             {
                 IsRequired = field.IsRequired || field.Name == TaskFields.Name.Name,
-                IsRequiredInV1 = false,
             }),
         ]);
 

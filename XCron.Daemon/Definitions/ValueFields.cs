@@ -201,7 +201,6 @@ internal sealed class TypeField(string name, int number)
         {
             Doc = $"{Doc} By default it follows from format. The words \"periodic\" and \"once\" work too.",
             IsRequired = false,
-            IsRequiredInV1 = true,
         };
     }
 

@@ -519,22 +519,18 @@ internal static class ApiCalls
             ServesPrefix = true,
         });
 
-    public static readonly ApiCall OpenApi = DeclareDocument(
-        "/openapi/v1.json", "This reference as OpenAPI, with one simple type for each field.", isExact: false);
-
-    public static readonly ApiCall ExactOpenApi = DeclareDocument(
-        "/openapi/v2.json", "This reference as OpenAPI, with the choices, ranges and forms of fields.", isExact: true);
+    public static readonly ApiCall OpenApi = Declare(
+        new(
+            "/openapi/v2.json", ApiRole.None,
+            "This reference as OpenAPI, with the choices, ranges and forms of fields.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get, FieldTable.Empty, static scope => new OpenApiEndpoint(scope.Settings.Version)),
+            HasNoEnvelope = true,
+        });
 
     /// <summary>In the order of their declarations, which is also their order in the OpenAPI document.</summary>
     public static IReadOnlyList<ApiCall> All => Declared;
-
-    private static ApiCall DeclareDocument(string path, string summary, bool isExact) => Declare(
-        new(path, ApiRole.None, summary)
-        {
-            Binding = Pipeline.Stream(
-                HttpMethods.Get, FieldTable.Empty, scope => new OpenApiEndpoint(scope.Settings.Version, isExact)),
-            HasNoEnvelope = true,
-        });
 
     private static ApiCall Declare(ApiCall call)
     {

@@ -232,8 +232,7 @@ internal sealed class ApiEndpoints
     }
 
     private static bool IsOwn(string? path) =>
-        path?.StartsWith(Prefix, StringComparison.Ordinal) == true
-        || path == ApiCalls.OpenApi.Path || path == ApiCalls.ExactOpenApi.Path;
+        path?.StartsWith(Prefix, StringComparison.Ordinal) == true || path == ApiCalls.OpenApi.Path;
 
     private ValueTask<ApiError?> RefuseKeylessAsync(HttpRequest request, ApiCall call) =>
         call.Role != ApiRole.None && _parts.Keys.IsKeyless(request)

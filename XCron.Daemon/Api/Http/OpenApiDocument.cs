@@ -6,7 +6,7 @@ using XCron.Daemon.Contract.Json;
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>Creates the OpenAPI 3.1 document from the tables that are also used to route and read the calls.</summary>
-internal sealed class OpenApiDocument(OpenApiSchema schemas)
+internal static class OpenApiDocument
 {
     private const string Json = "application/json";
     private const string JsonLines = "application/x-ndjson";
@@ -40,15 +40,9 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         ]);
 
     /// <param name="version">The version of xcron.</param>
-    /// <param name="isExact">True for v2.json, which has all forms and limits of the fields of requests, and a name
-    /// for each object. v1.json stays simpler, so that programs that were generated from it still compile.</param>
-    public static byte[] Write(string version, bool isExact = false)
-    {
-        var document = new OpenApiDocument(new(isExact)).WriteDocument(version);
-        return isExact ? OpenApiNames.Add(document) : document;
-    }
+    public static byte[] Write(string version) => OpenApiNames.Add(WriteDocument(version));
 
-    private byte[] WriteDocument(string version)
+    private static byte[] WriteDocument(string version)
     {
         var answers = new List<FieldTable>();
         using var stream = new MemoryStream();
@@ -106,7 +100,7 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         json.WriteEndArray();
     }
 
-    private void WriteCall(Utf8JsonWriter json, ApiCall call)
+    private static void WriteCall(Utf8JsonWriter json, ApiCall call)
     {
         json.WriteStartObject(call.Path);
         json.WriteStartObject(call.Method.ToLowerInvariant());
@@ -125,7 +119,7 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
     }
 
     /// <summary>The request that the service of a task receives.</summary>
-    private void WriteCallback(Utf8JsonWriter json)
+    private static void WriteCallback(Utf8JsonWriter json)
     {
         json.WriteStartObject("webhooks"u8);
         json.WriteStartObject("callback"u8);
@@ -164,7 +158,7 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         json.WriteEndObject();
     }
 
-    private void WriteParameters(Utf8JsonWriter json, FieldTable table, string location)
+    private static void WriteParameters(Utf8JsonWriter json, FieldTable table, string location)
     {
         json.WriteStartArray("parameters"u8);
         foreach (var field in table.Fields)
@@ -175,27 +169,27 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
             json.WriteBoolean("required"u8, field.IsRequired);
             json.WriteString("description"u8, OpenApiSchema.DescriptionOf(field));
             json.WritePropertyName("schema"u8);
-            schemas.WriteParameter(json, field);
+            OpenApiSchema.WriteParameter(json, field);
             json.WriteEndObject();
         }
 
         json.WriteEndArray();
     }
 
-    private void WriteBody(Utf8JsonWriter json, FieldTable body, bool isLines)
+    private static void WriteBody(Utf8JsonWriter json, FieldTable body, bool isLines)
     {
         json.WriteStartObject("requestBody"u8);
         json.WriteBoolean("required"u8, true);
         json.WriteStartObject("content"u8);
         json.WriteStartObject(isLines ? JsonLines : Json);
         json.WritePropertyName("schema"u8);
-        schemas.WriteObject(json, body);
+        OpenApiSchema.WriteObject(json, body);
         json.WriteEndObject();
         json.WriteEndObject();
         json.WriteEndObject();
     }
 
-    private void WriteResponses(Utf8JsonWriter json, ApiCall call)
+    private static void WriteResponses(Utf8JsonWriter json, ApiCall call)
     {
         json.WriteStartObject("responses"u8);
         var codes = ApiCalls.CommonCodes.Concat(call.Codes).Distinct().Order();
@@ -216,7 +210,7 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         json.WriteEndObject();
     }
 
-    private void WriteAnswer(Utf8JsonWriter json, ApiCall call, bool isOk)
+    private static void WriteAnswer(Utf8JsonWriter json, ApiCall call, bool isOk)
     {
         json.WriteStartObject("content"u8);
         json.WriteStartObject(call switch
@@ -229,9 +223,9 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         if (!isOk)
             OpenApiSchema.WriteReference(json, ResponseFields.RefusalOf(call));
         else if (call.Data is { } data)
-            schemas.WriteObject(json, ResponseFields.Success(data));
+            OpenApiSchema.WriteObject(json, ResponseFields.Success(data));
         else if (call.Lines is { } line)
-            schemas.WriteObject(json, line);
+            OpenApiSchema.WriteObject(json, line);
         else
             WriteSchemaWithoutFields(json, call);
         json.WriteEndObject();
@@ -258,14 +252,14 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         .SelectMany(static field => field.Fields is { } inner ? NamedIn(inner()) : [])
         .Concat(table.Schema is null ? [] : [table]);
 
-    private void WriteComponents(Utf8JsonWriter json, FieldTable[] answers)
+    private static void WriteComponents(Utf8JsonWriter json, FieldTable[] answers)
     {
         json.WriteStartObject("components"u8);
         json.WriteStartObject("schemas"u8);
         foreach (var table in answers.SelectMany(NamedIn).DistinctBy(static table => table.Schema))
         {
             json.WritePropertyName(table.Schema!);
-            schemas.WriteObject(json, table);
+            OpenApiSchema.WriteObject(json, table);
         }
 
         json.WriteEndObject();
@@ -284,10 +278,10 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
     }
 }
 
-/// <summary>GET /openapi/v1.json and v2.json. Returns the document without an envelope, as tools expect.</summary>
-internal sealed class OpenApiEndpoint(string version, bool isExact) : IStreamEndpoint
+/// <summary>GET /openapi/v2.json. Returns the document without an envelope, as tools expect.</summary>
+internal sealed class OpenApiEndpoint(string version) : IStreamEndpoint
 {
-    private readonly Lazy<byte[]> _document = new(() => OpenApiDocument.Write(version, isExact));
+    private readonly Lazy<byte[]> _document = new(() => OpenApiDocument.Write(version));
 
     private static ReadOnlySpan<byte> ServerUrl => "\"url\": \""u8;
 

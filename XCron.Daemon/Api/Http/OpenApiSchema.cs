@@ -7,8 +7,7 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>Creates JSON schemas from field tables.</summary>
-/// <param name="isExact">Whether requests get all their forms and limits, as in v2.json.</param>
-internal sealed class OpenApiSchema(bool isExact)
+internal static class OpenApiSchema
 {
     private const string DurationPattern = @"^\+?([0-9.]+|([0-9.]+(w|d|h|m|s|ms|µs|ns))+|[Pp][0-9.,WDTHMSwdthms]+)$";
     private const string NamePattern = "^[A-Za-z0-9._:/-]{1,128}$";
@@ -26,7 +25,7 @@ internal sealed class OpenApiSchema(bool isExact)
     /// An object with the fields of a table. Requests cannot have other fields. Responses can have new ones in later
     /// versions.
     /// </summary>
-    public void WriteObject(Utf8JsonWriter json, FieldTable table)
+    public static void WriteObject(Utf8JsonWriter json, FieldTable table)
     {
         json.WriteStartObject();
         json.WriteString("type"u8, TypeName(FieldType.Object));
@@ -43,7 +42,7 @@ internal sealed class OpenApiSchema(bool isExact)
     }
 
     /// <summary>A parameter. It is a list if it can be repeated.</summary>
-    public void WriteParameter(Utf8JsonWriter json, Field field)
+    public static void WriteParameter(Utf8JsonWriter json, Field field)
     {
         json.WriteStartObject();
         if (field.IsRepeated)
@@ -60,14 +59,14 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndObject();
     }
 
-    private void WriteFields(Utf8JsonWriter json, FieldTable table)
+    private static void WriteFields(Utf8JsonWriter json, FieldTable table)
     {
         if (table.Fields.Any(IsOfRequest))
             json.WriteBoolean("additionalProperties"u8, false);
-        if (table.Fields.Any(IsRequired))
+        if (table.Fields.Any(static field => field.IsRequired))
         {
             json.WriteStartArray("required"u8);
-            foreach (var field in table.Fields.Where(IsRequired))
+            foreach (var field in table.Fields.Where(static field => field.IsRequired))
                 json.WriteStringValue(field.Name);
             json.WriteEndArray();
         }
@@ -82,9 +81,7 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndObject();
     }
 
-    private bool IsRequired(Field field) => field.IsRequired || (field.IsRequiredInV1 && !isExact);
-
-    private void WriteField(Utf8JsonWriter json, Field field)
+    private static void WriteField(Utf8JsonWriter json, Field field)
     {
         var fields = field.Fields?.Invoke();
         if (field.Type == FieldType.Object && fields is { Schema: not null })
@@ -116,7 +113,7 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndObject();
     }
 
-    private void WriteValue(Utf8JsonWriter json, string name, FieldType type, Field field)
+    private static void WriteValue(Utf8JsonWriter json, string name, FieldType type, Field field)
     {
         json.WriteStartObject(name);
         if (type != FieldType.ObjectOrArray)
@@ -125,19 +122,19 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndObject();
     }
 
-    /// <summary>Responses get no limits, so that a generated client can read later versions.</summary>
-    private bool IsExact(Field field) => isExact && IsOfRequest(field);
-
-    /// <summary>Only the fields of requests have a text that says which values are expected.</summary>
+    /// <summary>
+    /// Only the fields of requests have a text that says which values are expected. Responses get no limits, so that a
+    /// generated client can read later versions.
+    /// </summary>
     private static bool IsOfRequest(Field field) => field.Expected.English.Length > 0;
 
     /// <summary>
-    /// Writes the type and the limits. In the exact document, a field with two types gets oneOf. For example, a
-    /// duration is a number or a text.
+    /// Writes the type and the limits. A field of a request with two types gets oneOf. For example, a duration is a
+    /// number or a text.
     /// </summary>
-    private void WriteForms(Utf8JsonWriter json, Field field)
+    private static void WriteForms(Utf8JsonWriter json, Field field)
     {
-        if (!IsExact(field) || TypesOf(field) is not [_, _] types)
+        if (!IsOfRequest(field) || TypesOf(field) is not [_, _] types)
         {
             WriteType(json, field);
             if (field.Type is not (FieldType.Array or FieldType.Object))
@@ -160,9 +157,9 @@ internal sealed class OpenApiSchema(bool isExact)
     }
 
     /// <summary>Writes the field's limits for one of its types, or for the type of its elements.</summary>
-    private void WriteLimits(Utf8JsonWriter json, FieldType type, Field field)
+    private static void WriteLimits(Utf8JsonWriter json, FieldType type, Field field)
     {
-        if (!IsExact(field))
+        if (!IsOfRequest(field))
             return;
         switch (type)
         {

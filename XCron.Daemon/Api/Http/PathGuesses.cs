@@ -46,7 +46,7 @@ internal static partial class PathGuesses
     {
         string[] words = [.. Word().Matches(path).Select(static word => word.Value.ToLowerInvariant())];
         var last = path.TrimEnd('/').Split('/')[^1].Replace("-", "").Replace("_", "");
-        var openApi = pathBase + ApiCalls.ExactOpenApi.Path;
+        var openApi = pathBase + ApiCalls.OpenApi.Path;
         if (Calls.GetValueOrDefault(last) is { } named && !Has("actuator"))
             return Use(named);
         if (Has("metrics", "prometheus"))
@@ -56,7 +56,7 @@ internal static partial class PathGuesses
         if (Has("health", "healthz", "healthcheck", "healthy", "readyz", "ready", "readiness", "ping"))
             return GuessRefusals.OnMonitorPort("/readyz", monitorPort);
         if (Has("openapi", "swagger"))
-            return Use(ApiCalls.ExactOpenApi);
+            return Use(ApiCalls.OpenApi);
         if (Has("docs", "doc", "redoc", "help", "manual"))
             return GuessRefusals.UseManual($"{pathBase}/manual", openApi);
         if (Has("dlq", "dead", "failed", "failures"))

@@ -104,9 +104,6 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
 
     public bool IsRequired { get; init; }
 
-    /// <summary>Whether v1.json still requires the field, so that generated clients keep their types.</summary>
-    public bool IsRequiredInV1 { get; init; }
-
     /// <summary>Whether a wrong string may have a password or a token, so that no error may repeat it.</summary>
     public bool MayHaveSecrets { get; init; }
 

@@ -1,5 +1,5 @@
 // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
-// /openapi/v1.json, which describes each field. Times are strings of unix seconds.
+// /openapi/v2.json, which describes each field. Times are strings of unix seconds.
 
 interface ActionFilter {
   family?: string; match?: string; state?: string; last_run?: string; task_ids?: string[];

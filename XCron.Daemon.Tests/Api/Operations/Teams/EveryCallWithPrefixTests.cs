@@ -151,7 +151,7 @@ internal sealed class EveryCallWithPrefixTests
     [Test]
     public void Every_call_is_listed_here()
     {
-        ApiCall[] withoutKey = [ApiCalls.ReportRun, ApiCalls.OpenApi, ApiCalls.ExactOpenApi];
+        ApiCall[] withoutKey = [ApiCalls.ReportRun, ApiCalls.OpenApi];
         ApiCall[] listed = [.. Requests.Keys, ApiCalls.Events, .. AboutWholeCluster, .. withoutKey];
 
         using (Assert.EnterMultipleScope())

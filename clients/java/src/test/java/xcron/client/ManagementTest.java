@@ -7,6 +7,7 @@ import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigDecimal;
 import java.net.HttpURLConnection;
 import java.net.URI;
@@ -64,11 +65,16 @@ public class ManagementTest {
 
     @Test
     public void theBuilderHasEveryFieldOfTheOpenApiDocumentAndAnUpdateResetsThem() throws Exception {
-        URL url = URI.create(node.urls.get(0) + "/openapi/v1.json").toURL();
+        URL url = URI.create(node.urls.get(0) + "/openapi/v2.json").toURL();
         HttpURLConnection connection = (HttpURLConnection) url.openConnection();
         connection.setRequestProperty("Authorization", "Bearer " + KEY);
-        JsonNode schema = ApiValues.JSON.readTree(connection.getInputStream())
-            .at("/paths/~1xcron~1createTasks/post/requestBody/content/application~1json/schema/properties/tasks/items");
+        JsonNode document = ApiValues.JSON.readTree(connection.getInputStream());
+        JsonNode request = document.at("/paths/~1xcron~1createTasks/post/requestBody/content/application~1json/schema");
+        JsonNode schema = resolve(document, resolve(document, request).at("/properties/tasks/items"));
+        ObjectNode fields = (ObjectNode) schema.get("properties");
+        for (String group : Arrays.asList("callback", "retry", "async")) {
+            fields.set(group, resolve(document, fields.get(group)));
+        }
         XCronTask.Builder all = cron("a").title("t").replace(true).timeout(HOUR).maxAttempts(1).minBackoff(HOUR)
             .maxBackoff(HOUR).deadline(HOUR).timeZone(ZoneId.of("UTC")).misfire(XCronTask.Misfire.SKIP).queue("q")
             .overlap(XCronTask.Overlap.SKIP).header("a", "b").tag("a", "b").jobTimeout(HOUR).jobHeartbeat(HOUR)
@@ -303,6 +309,11 @@ public class ManagementTest {
             task.at(inner + "/" + group + inner).fieldNames().forEachRemaining(name -> paths.add(group + "." + name));
         }
         return paths;
+    }
+
+    /** The component of the OpenAPI document to which a schema refers. */
+    private static JsonNode resolve(JsonNode document, JsonNode schema) {
+        return document.at(schema.get("$ref").asText().substring(1));
     }
 
     private static XCronStoredRun await(XCronRunFilter.Builder filter, Predicate<XCronStoredRun> matches)
