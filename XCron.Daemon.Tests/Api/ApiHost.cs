@@ -12,7 +12,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Rules;
@@ -25,9 +24,6 @@ namespace XCron.Daemon.Tests.Api;
 /// <summary>The API without a server: requests go in as contexts.</summary>
 internal sealed class ApiHost
 {
-    /// <summary>The member that keeps a state at the version of 0.2.</summary>
-    public const string OldNode = "10.0.0.3:8899";
-
     private readonly List<AlertTarget> _alertTargets = [];
 
     /// <param name="maxRequestBytes">As in the configuration.</param>
@@ -42,18 +38,14 @@ internal sealed class ApiHost
         ITaskReader tasks = state is null ? Tasks : state;
         var runs = new RecentRuns(tasks);
         state?.Observe(runs);
-        Task<MemberOutcome> RaiseAsync(CancellationToken _) => Task.FromResult<MemberOutcome>(
-            tasks.Version == ClusterVersions.Newest
-                ? new MemberOutcome.Done()
-                : new MemberOutcome.Refused($"{OldNode} runs 0.2 (upgrade it)"));
         Parts = new ApiParts
         {
             State = new StateAccess
             {
-                Replica = new VersionGuard(Replica, tasks, RaiseAsync),
+                Replica = Replica,
                 Tasks = tasks,
                 Time = Time,
-                RaiseVersion = RaiseAsync,
+                RaiseVersion = static _ => Task.FromResult<MemberOutcome>(new MemberOutcome.Done()),
                 AwaitRecalls = _ =>
                 {
                     Recalls++;

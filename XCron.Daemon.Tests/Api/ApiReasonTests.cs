@@ -2,7 +2,6 @@ using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;
@@ -74,16 +73,6 @@ internal sealed class ApiReasonTests
         var answer = await host.PostAsync($"/xcron/{call}", body);
 
         Assert.That(answer.Data.GetProperty(list)[0].GetProperty("reason").GetString(), Is.EqualTo(reason));
-    }
-
-    [Test]
-    public async Task A_create_that_needs_the_upgrade_is_not_told_that_its_name_is_taken()
-    {
-        var host = new ApiHost(state: ApiHost.NewState(ClusterVersion.V02));
-
-        var answer = await host.PostAsync("/xcron/createTask", First.Replace("\"type\"", "\"keep_runs\":5,\"type\""));
-
-        Assert.That((answer.Code, answer.Reason), Is.EqualTo((1040, "upgrade_pending")));
     }
 
     [TestCase(0, "not_written")]

@@ -1,5 +1,3 @@
-using XCron.Daemon.State;
-
 namespace XCron.Daemon.Tests.Api;
 
 /// <summary>What the calls that take a format do with dialects, new syntax and intervals.</summary>
@@ -44,18 +42,6 @@ internal sealed class ScheduleFormatTests
 
         Assert.That(new[] { WarningOf(imported), WarningOf(repeated), WarningOf(updated) }, Has.All.Contains("cron("));
         Assert.That(await DescriptionAsync(), Is.EqualTo("At 10 minutes past every hour."));
-    }
-
-    [TestCase("0 0 9 ? * 2-6", 0)]
-    [TestCase("0 0 L * *", 1040)]
-    [TestCase("@every 14d", 1040)]
-    [TestCase("quartz(0 0 9 ? * 2-6)", 1040)]
-    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
-    public async Task New_syntax_waits_until_every_node_can_run_it(string format, int code)
-    {
-        var host = new ApiHost(state: ApiHost.NewState(ClusterVersion.V02));
-
-        Assert.That((await host.PostAsync("/xcron/createTask", TaskOf(format))).Code, Is.EqualTo(code));
     }
 
     [TestCase(1_801_443_600, "Every 2 weeks. The first run is at 2027-02-15 09:00, one interval after the start.")]

@@ -72,17 +72,6 @@ internal sealed class BodyFieldsTests
         Assert.That(answer.Text.Contains("write it into callback.text", StringComparison.Ordinal), Is.EqualTo(warns));
     }
 
-    [TestCase("""{"body":{}}""", 0)]
-    [TestCase("""{"body":[]}""", 1040)]
-    [TestCase("""{"text":"a"}""", 1040)]
-    [TestCase("""{"expect":{"code":0}}""", 1040)]
-    public async Task What_0_2_cannot_send_waits_for_the_upgrade(string callback, int code)
-    {
-        var answer = await CreateAsync(new ApiHost(state: ApiHost.NewState(ClusterVersion.V02)), callback);
-
-        Assert.That(answer.Code, Is.EqualTo(code), answer.Text);
-    }
-
     [Test]
     public void An_import_cannot_store_what_could_not_be_sent(
         [Values("", "1", "{", "[] []", " \"a\"", "\"\\ud800\"")] string body) =>

@@ -40,11 +40,11 @@ internal sealed class CallbackReceiver : IAsyncDisposable
 
     public string Url { get; private set; } = "";
 
-    public static async Task<CallbackReceiver> StartAsync()
+    public static async Task<CallbackReceiver> StartAsync(IPEndPoint? at = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(at ?? new(IPAddress.Loopback, 0)));
         var app = builder.Build();
         var receiver = new CallbackReceiver(app);
         app.Run(receiver.ReceiveAsync);

@@ -169,9 +169,9 @@ internal sealed class LockedClusterTests : KeyedDaemons
 
     [Test]
     [Category("Release")]
-    public async Task A_cluster_of_0_9_is_upgraded_node_by_node_and_grows_meanwhile()
+    public async Task A_cluster_of_the_previous_release_is_upgraded_node_by_node_and_grows_meanwhile()
     {
-        var old = (await Release.NamedAsync("0.9")).Program;
+        var old = (await Release.PreviousAsync()).Program;
         await Daemons.StartThreeAsync(prepare: (daemon, _) => WithKey(daemon).Program = old);
         var id = await Daemons[0].CreateOneShotAsync(InAnHour, Receiver.Url);
         await UpgradeAsync(Daemons[0]);

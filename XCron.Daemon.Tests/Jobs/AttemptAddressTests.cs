@@ -1,5 +1,4 @@
 using System.Net;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -23,11 +22,10 @@ internal sealed class AttemptAddressTests
         Assert.That((await world.RunsAsync("pay")).Single().TryGetProperty("address", out _), Is.False);
     }
 
-    [TestCase(ClusterVersion.V05, "12", true)]
-    [TestCase(ClusterVersion.V04, "11", false)]
-    public async Task A_retry_by_hand_on_another_node_moves_on(ClusterVersion version, string hosts, bool isStored)
+    [Test]
+    public async Task A_retry_by_hand_on_another_node_moves_on()
     {
-        using var world = new JobWorld(version) { Addresses = Three };
+        using var world = new JobWorld() { Addresses = Three };
         world.Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable);
         await world.CreateAsync("pay", "+1s", """ "retry": {"max_attempts": 1} """);
         await world.PassAsync(2);
@@ -36,9 +34,9 @@ internal sealed class AttemptAddressTests
         await world.DoAsync("retryRun", $$"""{"run_id": "{{world.Calls[0].RunId}}"}""");
         await world.PassAsync(2);
 
-        Assert.That(HostsOf(world), Is.EqualTo(hosts));
+        Assert.That(HostsOf(world), Is.EqualTo("12"));
         foreach (var call in (string[])["listRuns?status=failed", "queryTask?name=pay", "backup"])
-            Assert.That((await world.BackupAsync(call)).Contains("\"address\":\"10.0.0.2"), Is.EqualTo(isStored), call);
+            Assert.That(await world.BackupAsync(call), Does.Contain("\"address\":\"10.0.0.2"), call);
     }
 
     [Test]

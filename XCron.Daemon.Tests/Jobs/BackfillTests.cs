@@ -289,16 +289,6 @@ internal sealed class BackfillTests : IDisposable
     }
 
     [Test]
-    public async Task It_waits_for_the_upgrade()
-    {
-        using var old = new JobWorld(ClusterVersion.V05);
-        await old.CreateAsync("job", "* * * * *");
-
-        Assert.That((await old.PostAsync("backfill", $$"""{"name": "job", {{Past}} }""")).Code, Is.EqualTo(1040));
-        Assert.That((await old.PostAsync("pauseTask", """{"name": "job", "until": "+1h"}""")).Code, Is.EqualTo(1040));
-    }
-
-    [Test]
     public async Task A_late_success_of_the_run_that_has_stopped_it_counts_after_later_runs()
     {
         _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -12,16 +11,14 @@ internal sealed class BulkRepairTests : IDisposable
     private const string ForADay = """ "retry": {"for": "1d"} """;
     private const string Orders = """ "family": "order/*" """;
 
-    private JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+    private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
 
     public void Dispose() => _world.Dispose();
 
     [Test]
-    public async Task A_retry_keeps_the_ids_hastens_retrying_orders_and_counts_what_it_leaves_out(
-        [Values(ClusterVersion.V07, ClusterVersions.Newest)] ClusterVersion version)
+    public async Task A_retry_keeps_the_ids_hastens_retrying_orders_and_counts_what_it_leaves_out()
     {
-        _world.Dispose();
-        _world = new(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        _world.Respond = JobWorld.Always(HttpStatusCode.InternalServerError);
         _world.RetryAfterSeconds = 3000;
         await FailAsync(Briefly, ForADay, Briefly, ForADay);
         await _world.DoAsync("dismissRun", $$"""{"name": "order/2", "scheduled_time": "{{_world.Calls[0].Time}}"}""");

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.State;
 using XCron.Daemon.Tests.Api;
 using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -15,30 +14,27 @@ internal sealed class ChangeWarningsTests
     private const string Once = """ "retry": {"max_attempts": 1} """;
 
     // "a!" has done_within, "b<a" follows the successes of a, and "b<a ends" all its ends.
-    [TestCase("new!,a<new,b<a", "", "a")]
-    [TestCase("new!,mid<new,a<mid,b<a", "", "a")]
-    [TestCase("b!,a<b", "", "a")]
-    [TestCase("a,new!,b<new", "a", "a b")]
-    [TestCase("new,a<new,b<a", "a b", "a b")]
-    [TestCase("a,b<a", "a b", "a b")]
-    [TestCase("a!,b<a ends", "b", "b")]
-    [TestCase("a!,mid<a,b<mid", "", "")]
-    [TestCase("a!,b!", "", "")]
-    [TestCase("b!", "a", "a")]
-    public async Task Apply_warns_of_exactly_the_debts_that_it_ends(string file, string losers, string losersOf04)
+    [TestCase("new!,a<new,b<a", "")]
+    [TestCase("new!,mid<new,a<mid,b<a", "")]
+    [TestCase("b!,a<b", "")]
+    [TestCase("a,new!,b<new", "a")]
+    [TestCase("new,a<new,b<a", "a b")]
+    [TestCase("a,b<a", "a b")]
+    [TestCase("a!,b<a ends", "b")]
+    [TestCase("a!,mid<a,b<mid", "")]
+    [TestCase("a!,b!", "")]
+    [TestCase("b!", "a")]
+    public async Task Apply_warns_of_exactly_the_debts_that_it_ends(string file, string losers)
     {
-        foreach (var version in (ClusterVersion[])[ClusterVersion.V05, ClusterVersion.V04])
+        foreach (var items in (IEnumerable<string>[])[Items(file), Items(file).Reverse()])
         {
-            foreach (var items in (IEnumerable<string>[])[Items(file), Items(file).Reverse()])
-            {
-                using var world = await OwingChainAsync(version);
+            using var world = await OwingChainAsync();
 
-                var planned = await world.DoAsync("apply", Request(""" "prune": true, "dry_run": true """, items));
-                var applied = await world.DoAsync("apply", Request(""" "prune": true """, items));
+            var planned = await world.DoAsync("apply", Request(""" "prune": true, "dry_run": true """, items));
+            var applied = await world.DoAsync("apply", Request(""" "prune": true """, items));
 
-                Assert.That(WarningsOf(planned), Is.EqualTo(WarningsOf(applied)));
-                await ExpectLosersAsync(world, applied, version == ClusterVersion.V04 ? losersOf04 : losers);
-            }
+            Assert.That(WarningsOf(planned), Is.EqualTo(WarningsOf(applied)));
+            await ExpectLosersAsync(world, applied, losers);
         }
     }
 
@@ -115,9 +111,9 @@ internal sealed class ChangeWarningsTests
             : Item(task.TrimEnd('!'), Every10, task[^1] == '!' ? $"{Watched}, {Once}" : Once));
 
     /// <summary>Both a and its follower b have one outstanding time.</summary>
-    private static async Task<JobWorld> OwingChainAsync(ClusterVersion version = ClusterVersions.Newest)
+    private static async Task<JobWorld> OwingChainAsync()
     {
-        var world = new JobWorld(version);
+        var world = new JobWorld();
         world.Respond = call =>
             JobWorld.Always(world.Calls.Count == 1 ? HttpStatusCode.OK : HttpStatusCode.BadGateway)(call);
         await world.DoAsync("apply", Request("", Items("a!,b<a")));

@@ -1,5 +1,4 @@
 using System.Net;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -87,18 +86,6 @@ internal sealed class DeletedRetryTests
         await DeleteAndRestoreAsync(world, backup);
 
         Assert.That(await UnsettledAsync(world), Is.Empty);
-    }
-
-    [Test]
-    public async Task Before_the_switch_a_delete_lists_no_run_because_0_8_does_not()
-    {
-        using var world = new JobWorld(ClusterVersion.V08);
-        var (_, runId) = await FailAsync(world, isRepetition: false);
-        await BeginRetryAsync(world, runId);
-
-        await world.PostAsync("deleteTask", Job);
-
-        Assert.That(world.Tasks.Failures.Read(), Is.Empty);
     }
 
     /// <summary>Returns the backup, and the id of the latest run that has failed after it.</summary>

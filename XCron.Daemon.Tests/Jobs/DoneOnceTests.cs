@@ -69,7 +69,7 @@ internal sealed class DoneOnceTests : IDisposable
         await world.CreateAsync("job", "0 4 * * *", Watched);
         await world.BackfillAsync(-5, -3);
         await world.PassHoursAsync(72);
-        await world.RaiseToAsync(ClusterVersion.V07);
+        await world.RaiseToAsync(ClusterVersions.Newest);
         await world.PassHoursAsync(24);
         world.Calls.Clear();
 
@@ -95,7 +95,7 @@ internal sealed class DoneOnceTests : IDisposable
         await world.CreateAsync("job", "0 4 * * *", Watched);
         await world.CreateAsync("next", "@after job", "\"keep_runs\": 1");
         await world.PassHoursAsync(96);
-        await world.RaiseToAsync(ClusterVersion.V07);
+        await world.RaiseToAsync(ClusterVersions.Newest);
         await world.PassHoursAsync(24);
         world.Calls.Clear();
         world.Respond = _world.Respond;
@@ -117,7 +117,7 @@ internal sealed class DoneOnceTests : IDisposable
         await world.CreateAsync("next", "@after job", "\"keep_runs\": 1");
         await world.PassHoursAsync(96);
         await world.OnJobAsync("updateTask", "\"done_within\": 3600");
-        await world.RaiseToAsync(ClusterVersion.V08);
+        await world.RaiseToAsync(ClusterVersions.Newest);
         await world.PassHoursAsync(24);
         var first = world.CallsOf("job").Single(call => call.DayOf() == day);
         world.Calls.Clear();

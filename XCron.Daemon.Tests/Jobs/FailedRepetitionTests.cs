@@ -1,6 +1,5 @@
 using System.Net;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -8,13 +7,11 @@ namespace XCron.Daemon.Tests.Jobs;
 
 internal sealed class FailedRepetitionTests
 {
-    [TestCase(ClusterVersion.V06, 1, "retry")]
-    [TestCase(ClusterVersion.V06, 2, "retry")]
-    [TestCase(ClusterVersion.V05, 1, "none", Description = "All nodes must agree with those of 0.5")]
+    [Test]
     public async Task It_needs_a_repair_although_a_clock_makes_the_old_success_look_newer(
-        ClusterVersion version, int repetitions, string repair)
+        [Values(1, 2)] int repetitions)
     {
-        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        using var world = new JobWorld() { Respond = JobWorld.Always(HttpStatusCode.OK) };
         await world.CreateAsync("job", "0 0 1 1 *", """ "retry": {"max_attempts": 1} """);
         var started = await world.OnJobAsync("runTask", $"\"scheduled_time\": {DebtWorld.At(-3600)}");
         await world.PassAsync(1);
@@ -29,7 +26,7 @@ internal sealed class FailedRepetitionTests
 
         var latest = (await world.RunsAsync("job")).Single(
             run => $"{run.GetProperty("run_id")}" == $"{started.GetProperty("run_id")}");
-        Assert.That($"{latest.GetProperty("status")} {latest.GetProperty("repair")}", Is.EqualTo($"failed {repair}"));
+        Assert.That($"{latest.GetProperty("status")} {latest.GetProperty("repair")}", Is.EqualTo("failed retry"));
     }
 
     [Test]

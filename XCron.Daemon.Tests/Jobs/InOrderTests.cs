@@ -301,17 +301,6 @@ internal sealed class InOrderTests : IDisposable
         Assert.That(await _world.OutstandingRowsAsync(), Has.Length.EqualTo(12));
     }
 
-    [Test]
-    public async Task The_option_waits_for_the_end_of_an_upgrade()
-    {
-        using var world = new JobWorld(ClusterVersion.V04);
-
-        var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", Every10, Nightly));
-
-        Assert.That(world.Tasks.FindByName("job"), Is.Null);
-        Assert.That(answer.Text, Does.Contain($"needs xcron {ClusterVersions.Newest.Name()}"));
-    }
-
     public void Dispose() => _world.Dispose();
 
     private JobWorld NewWorld() => new()

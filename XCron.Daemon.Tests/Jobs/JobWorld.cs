@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
@@ -16,13 +15,12 @@ using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Node.Firing;
-using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Jobs;
 
 /// <summary>
 /// The API, the state and the firing of one node on a manual clock, with a service whose responses a test chooses.
+/// Unlike a real node, it also works below the floor. So a test can get data that the old rules of the state have made.
 /// </summary>
 internal sealed class JobWorld : IDisposable
 {
@@ -53,8 +51,7 @@ internal sealed class JobWorld : IDisposable
         {
             State = parts.State with
             {
-                Replica = new VersionGuard(_proposer, _replica.Tasks, RaiseAsync),
-                RaiseVersion = RaiseAsync,
+                Replica = _proposer,
                 Tasks = _replica.Tasks,
                 Time = Clock,
             },
@@ -231,8 +228,8 @@ internal sealed class JobWorld : IDisposable
         return System.Text.Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
     }
 
-    public async Task RaiseToAsync(ClusterVersion version) => await _proposer.ProposeAsync(
-        new TaskCommand { Raise = new RaiseVersion { Version = (uint)version } }.ToByteArray());
+    public async Task RaiseToAsync(ClusterVersion version) =>
+        await _proposer.ProposeAsync(TaskCommands.EncodeRaise(version));
 
     public void Dispose() => _node.Dispose();
 
@@ -249,9 +246,6 @@ internal sealed class JobWorld : IDisposable
         await _api.HandleAsync(context);
         return await ApiHost.ReadAsync(context);
     }
-
-    private Task<MemberOutcome> RaiseAsync(CancellationToken cancellationToken) => Task.FromResult<MemberOutcome>(
-        Tasks.Version == ClusterVersions.Newest ? new MemberOutcome.Done() : new MemberOutcome.Refused("one is old"));
 
     private SteppedNode StartNode()
     {

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -143,19 +142,6 @@ internal sealed class KeptFailureTests : IDisposable
         await other.DoAsync("import", await _world.BackupAsync());
 
         Assert.That(await other.StateAsync(Name), Is.EqualTo(isNameTaken ? "scheduled" : "failed"));
-    }
-
-    [Test]
-    public async Task Until_all_nodes_have_0_7_it_is_removed_as_they_do()
-    {
-        using var world = new JobWorld(ClusterVersion.V06) { Respond = _world.Respond };
-        await world.CreateAsync(Name, "+1s", Once);
-        await world.PassAsync(1);
-
-        await world.RestartAsync(Day + 1);
-
-        Assert.That(world.Tasks.FindByName(Name), Is.Null);
-        Assert.That(world.Tasks.Dropped.Read(), Is.Null);
     }
 
     private async Task FailAsync(string options = "")

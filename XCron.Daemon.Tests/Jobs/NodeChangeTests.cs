@@ -1,4 +1,3 @@
-using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
@@ -43,17 +42,5 @@ internal sealed class NodeChangeTests
             Is.EqualTo(["remove node", "drain node"]));
         Assert.That(world.Tasks.Ownership.Drained, Is.Empty);
         Assert.That(stranger.Message, Does.Contain("is not a member"));
-    }
-
-    [TestCase("drainPeer", Second, ApiCode.Conflict)]
-    [TestCase("removePeer", """{"host": "10.0.0.2:8899", "note": "why"}""", ApiCode.Conflict)]
-    [TestCase("removePeer", Second, 0)]
-    public async Task Nothing_is_written_before_the_upgrade(string call, string body, int code)
-    {
-        using var world = new JobWorld(ClusterVersion.V04);
-
-        var answer = await world.PostAsync(call, body);
-
-        Assert.That((answer.Code, world.Tasks.Journal.Entries.Count), Is.EqualTo((code, 0)));
     }
 }

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State;
 using XCron.Daemon.Tests.Api;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -257,20 +256,6 @@ internal sealed class OrderEditTests : IDisposable
 
         Assert.That(await DoAsync("import?dry_run=true", file) + await DoAsync("import", file), Is.Empty);
         Assert.That((_world.Tasks.Counters.Tasks, await CountBrokenAsync()), Is.EqualTo((2, 0)));
-    }
-
-    [Test]
-    public async Task Every_call_waits_for_the_end_of_an_upgrade()
-    {
-        Replace(new JobWorld(ClusterVersion.V04));
-        await ApplyAsync(TaskOf("job", Every10, Watched));
-
-        await RefusedAsync("updateTask", $"{{'name': 'job', {Step}}}", "upgrade_pending");
-        await RefusedAsync("createTasks", $"{{'tasks': [{Check}]}}", "upgrade_pending");
-        await RefusedAsync("createTask", TaskOf("job", Every10, $"{Head}, 'if_exists': 'replace'"), "upgrade_pending");
-        await RefusedAsync("apply", SetOf(Job), "upgrade_pending");
-        await RefusedAsync("apply", $"{{'dry_run': true, {SetOf(Job)[1..]}", "upgrade_pending");
-        await RefusedAsync("import", $"{{'task_id': '7', 'task': {Month.ReplaceLineEndings("")}}}", "needs xcron");
     }
 
     public void Dispose() => _world.Dispose();

@@ -6,7 +6,6 @@ using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -372,9 +371,9 @@ internal sealed class OwnBodyTests : IDisposable
     }
 
     [Test]
-    public async Task It_needs_the_new_cluster_version_and_memory_for_the_body()
+    public async Task It_needs_memory_for_the_body()
     {
-        using var world = new JobWorld(ClusterVersion.V04, adapt: static parts => parts with
+        using var world = new JobWorld(adapt: static parts => parts with
         {
             Budget = new MemoryBudget
             {
@@ -386,12 +385,9 @@ internal sealed class OwnBodyTests : IDisposable
         await world.CreateAsync("job", "@daily");
         var request = $$"""{"name": "job", "text": "{{new string('x', 1000)}}"}""";
 
-        var tooOld = await world.PostAsync("runTask", request);
-        await world.RaiseToAsync(ClusterVersion.V05);
         var tooLarge = await world.PostAsync("runTask", request);
         await world.OnJobAsync("runTask", """ "text": "a=7\n" """);
 
-        Assert.That(tooOld.Text, Does.Contain("upgrade_pending"));
         Assert.That(tooLarge.Code, Is.EqualTo(ApiCode.Overloaded));
         Assert.That(world.Calls.Single().Body, Is.EqualTo("a=7\n"));
     }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.State;
@@ -41,8 +40,8 @@ internal sealed class RandomUser(JobWorld world, int seed)
             30 => _random.Next(2) == 0 ? world.RestartAsync(_random.Next(90)) : DieAsync(key),
             31 when Restores && _random.Next(2) == 0 =>
                 _random.Next(2) == 0 ? BackUpOrRestoreAsync() : RestoreSomeAsync(),
-            < 35 when world.Tasks.Version.Has(Rule.Backfills) => ChangeTimesAsync(key),
-            35 when world.Tasks.Version.Has(Rule.SettledTimes) => RenameAsync(name),
+            < 35 => ChangeTimesAsync(key),
+            35 => RenameAsync(name),
             _ => world.PassAsync(_random.Next(1, 6)),
         });
 
@@ -53,39 +52,36 @@ internal sealed class RandomUser(JobWorld world, int seed)
 
     private JsonObject TaskOf(string name)
     {
-        var (version, isOnce) = (world.Tasks.Version, name == Names[^1]);
-        var follows = !isOnce && name != Names[0] && version >= ClusterVersion.V03 && _random.Next(2) == 0;
+        var isOnce = name == Names[^1];
+        var follows = !isOnce && name != Names[0] && _random.Next(2) == 0;
         var format = isOnce ? "+3s"
             : follows ? $"@after {Any(Names)}{Any("", "", "", " ends", " fails")}"
-            : version.Has(Rule.ManualTasks) && _random.Next(6) == 0 ? Any("@manual", "*/10 * * * * *; */15 * * * * *")
+            : _random.Next(6) == 0 ? Any("@manual", "*/10 * * * * *; */15 * * * * *")
             : Any("*/5 * * * * *", "*/10 * * * * *", "*/10 * * * * *", "@every 7s", "@delay 6s");
         var task = JsonNode.Parse(JobWorld.TaskOf(name, format))!.AsObject();
         task["callback"]!["body"] = new JsonObject { ["n"] = _random.Next(3) };
         task["callback"]!["url"] = $"http://{Any("shop", "shop", "bank")}.test/{name}";
         task["retry"] = new JsonObject { ["max_attempts"] = _random.Next(1, 4), ["min_backoff"] = Any(1, 4) };
-        Add(isOnce && version.Has(Rule.RetryWindows) ? 2 : 0, "retry", new JsonObject { ["for"] = 20 });
+        Add(isOnce ? 2 : 0, "retry", new JsonObject { ["for"] = 20 });
         Add(6, "queue", "narrow");
         Add(8, "deadline", 4);
         Add(8, "alert", false);
         Add(isOnce ? 0 : 2, "overlap", Any("queue", "skip", "allow"));
         Add(isOnce ? 0 : 12, "max_runs", 6);
         Add(isOnce || follows ? 0 : 2, "misfire", Any("fire_once", "skip", "fire_all"));
-        if (version < ClusterVersion.V03)
-            return task;
-
         Add(2, "keep_runs", Any(1, 2, 4, 30));
         Add(3, "async", new JsonObject { ["timeout"] = Any(8, 60) });
-        if (version.Has(Rule.ManualTasks) && task["async"] is { } job)
+        if (task["async"] is { } job)
             job["must_report"] = _random.Next(2) == 0;
         Add(format[0] == '*' ? 5 : 0, "calendar", "office");
-        if (version >= ClusterVersion.V04 && !isOnce && !follows && format != "@manual" && _random.Next(4) > 0)
+        if (!isOnce && !follows && format != "@manual" && _random.Next(4) > 0)
         {
             task["done_within"] = Any(2, 15);
             Add(4, "only_latest", true);
         }
 
         var mayBeOrdered = (follows || task.ContainsKey("done_within")) && !task.ContainsKey("only_latest");
-        if (version.Has(Rule.TimesInOrder) && mayBeOrdered && _random.Next(2) == 0)
+        if (mayBeOrdered && _random.Next(2) == 0)
         {
             Array.ForEach(["deadline", "overlap", "misfire"], field => task.Remove(field));
             task["in_order"] = true;
@@ -138,9 +134,9 @@ internal sealed class RandomUser(JobWorld world, int seed)
             11 or 12 => ("runTask", Any(key, $"{key},\"again\":\"{run}\"")),
             _ => ("runFailed", $"\"run_ids\":[\"{run}\"]{Any("", ",\"same_id\":true")}"),
         };
-        if (call == "dismissRun" && world.Tasks.Version.Has(Rule.TimesInOrder))
+        if (call == "dismissRun")
             fields += Any("", ",\"skip\":true");
-        if (call == "dismissRun" && world.Tasks.Version.Has(Rule.Backfills))
+        if (call == "dismissRun")
             fields += Any("", "", ",\"followers\":\"dismiss\"", ",\"followers\":\"run\"");
 
         // This call would wait for room, and the clock stands still.
@@ -209,9 +205,6 @@ internal sealed class RandomUser(JobWorld world, int seed)
     /// <summary>Leaves what an import does that is cut off: followers without their predecessor.</summary>
     private async Task RestoreSomeAsync()
     {
-        if (world.Tasks.Version < ClusterVersion.V03)
-            return;
-
         var items = StateFixture.AllOf(world.Tasks).Where(task => task.IsFollower || _random.Next(3) == 0)
             .Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });
         var command = TaskCommands.EncodeRestore(new Restore { Items = { items } });

@@ -14,11 +14,10 @@ internal sealed class RareDebtTests
 {
     private const string Watched = """ "done_within": 5, "retry": {"max_attempts": 1} """;
 
-    [TestCase(ClusterVersion.V06, new[] { 10, 20, 30 })]
-    [TestCase(ClusterVersion.V07, new[] { 10 })]
-    public async Task A_new_schedule_ends_future_debts_that_a_wrong_clock_has_named(ClusterVersion version, int[] owed)
+    [Test]
+    public async Task A_new_schedule_ends_future_debts_that_a_wrong_clock_has_named()
     {
-        using var world = new JobWorld(version);
+        using var world = new JobWorld();
         await world.CreateAsync("job", Every10, "\"done_within\": 1");
         await world.OnJobAsync("pauseTask");
         var task = world.Tasks.FindByName("job")!;
@@ -31,7 +30,7 @@ internal sealed class RareDebtTests
 
         Assert.That(
             world.Tasks.FindByName("job")!.Ledger!.Debts.Select(static debt => debt.ScheduledMs),
-            Is.EqualTo(owed.Select(static seconds => Ms(seconds))));
+            Is.EqualTo([Ms(10)]));
     }
 
     [Test]
@@ -110,7 +109,7 @@ internal sealed class RareDebtTests
         await world.CreateAsync("job", "@every 10s", $"{Watched}, \"start_at\": \"{At(10)}.5\"");
         await world.PassAsync(36);
         await world.OnJobAsync("dismissRun", $"\"until\": \"{At(35)}\"");
-        await world.RaiseToAsync(ClusterVersion.V05);
+        await world.RaiseToAsync(ClusterVersions.Newest);
 
         await world.OnJobAsync("updateTask", "\"format\": \"0 3 * * *\"");
 
@@ -151,7 +150,7 @@ internal sealed class RareDebtTests
 
     [Test]
     public async Task A_cancelled_retry_of_a_repetition_does_not_pass_for_a_success_once_it_is_forgotten(
-        [Values(ClusterVersion.V04, ClusterVersion.V06)] ClusterVersion version)
+        [Values(ClusterVersion.V04, ClusterVersions.Newest)] ClusterVersion version)
     {
         using var world = Failing(version);
         await world.CreateAsync("job", Every10, $"{Watched}, \"keep_runs\": 2");
@@ -165,7 +164,7 @@ internal sealed class RareDebtTests
         Assert.That(await world.RowsAsync(), Does.Contain("cancelled"));
         await world.PassAsync(40);
 
-        await world.RaiseToAsync(ClusterVersion.V06);
+        await world.RaiseToAsync(ClusterVersions.Newest);
 
         var unsettled = (await world.GetAsync("listRuns?status=unsettled&name=job")).GetProperty("runs");
         Assert.That(unsettled.EnumerateArray().Select(static row => SecondsOf(row)), Does.Contain(10));

@@ -69,7 +69,6 @@ internal sealed class RepairTests : IDisposable
         _world = NewWorld(ClusterVersion.V04);
         await RunAsync(Every10, Watched, 25);
         await OnTimeAsync("dismissRun", 10);
-        Assert.That(await RunFailedAsync(), Is.EqualTo("20"));
 
         await _world.RaiseToAsync(ClusterVersions.Newest);
         Assert.That(await RepairsAsync(), Is.EqualTo("10 none, 20 retry"));
@@ -218,10 +217,8 @@ internal sealed class RepairTests : IDisposable
     }
 
     [Test]
-    public async Task A_run_that_only_the_list_of_failures_has_is_retried_by_its_id(
-        [Values(ClusterVersion.V04, ClusterVersions.Newest)] ClusterVersion version)
+    public async Task A_run_that_only_the_list_of_failures_has_is_retried_by_its_id()
     {
-        _world = NewWorld(version);
         await RunAsync(Every10, $"{Once}, \"keep_runs\": 1", 11);
         Mend();
         await _world.PassAsync(20);

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -325,14 +324,6 @@ internal sealed class ReplacingRestoreTests : IDisposable
         var line = (await _new.PostAsync("import", _backup)).Data.GetProperty("errors")[0];
 
         Assert.That((line.GetProperty("replaceable").GetBoolean(), CountOf(line, "unsettled")), Is.EqualTo((true, 3)));
-    }
-
-    [Test]
-    public async Task Nothing_is_replaced_until_every_node_can_do_it()
-    {
-        using var older = new JobWorld(ClusterVersion.V04);
-
-        Assert.That((await older.PostAsync(Replace, "")).Text, Does.Contain("upgrade_pending"));
     }
 
     [Test]

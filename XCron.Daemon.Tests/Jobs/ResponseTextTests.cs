@@ -1,17 +1,15 @@
 using System.Net;
-using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;
 
 internal sealed class ResponseTextTests
 {
-    [TestCase("@every 1s", ClusterVersion.V05, "booked with ***")]
-    [TestCase("@every 1s", ClusterVersion.V04, "")]
-    [TestCase("+1s", ClusterVersion.V05, "")]
-    public async Task The_log_gets_the_answer_of_a_periodic_success(string format, ClusterVersion version, string text)
+    [TestCase("@every 1s", "booked with ***")]
+    [TestCase("+1s", "")]
+    public async Task The_log_gets_the_answer_of_a_periodic_success(string format, string text)
     {
-        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        using var world = new JobWorld() { Respond = JobWorld.Always(HttpStatusCode.OK) };
         world.Content = static _ => new StringContent("booked with token-of-a-header");
         await world.CreateAsync("job", format);
         await world.DoAsync("updateTask", """{"name": "job", "callback": {"headers": {"X": "token-of-a-header"}}}""");

@@ -1,5 +1,4 @@
 using System.Net;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Api;
@@ -144,11 +143,10 @@ internal sealed class RestoredFailureTests
         Assert.That(world.Tasks.Failures.Read(), Is.Empty);
     }
 
-    [TestCase(ClusterVersion.V04, 1)]
-    [TestCase(ClusterVersion.V05, 0)]
-    public async Task A_snapshot_keeps_the_repairs_from_0_5_on(ClusterVersion version, int listed)
+    [Test]
+    public async Task A_snapshot_keeps_the_repairs()
     {
-        using var world = await FailAsync("+5s", version);
+        using var world = await FailAsync("+5s");
         var backup = await world.BackupAsync();
         await world.DoAsync("retryRun", $$"""{"run_id": "{{world.Calls[0].RunId}}"}""");
         await world.PassAsync(2);
@@ -160,12 +158,12 @@ internal sealed class RestoredFailureTests
 
         await new ApiHost(state: loaded).PostAsync("/xcron/import", backup);
 
-        Assert.That(loaded.Failures.Read(), Has.Length.EqualTo(listed));
+        Assert.That(loaded.Failures.Read(), Is.Empty);
     }
 
-    private static async Task<JobWorld> FailAsync(string format, ClusterVersion version = ClusterVersions.Newest)
+    private static async Task<JobWorld> FailAsync(string format)
     {
-        var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        var world = new JobWorld() { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
         await (format == "watched"
             ? world.CreateAsync("job", "5 0 * * * *", $"{Once}, \"done_within\": 1")
             : world.CreateAsync("job", format, Once));

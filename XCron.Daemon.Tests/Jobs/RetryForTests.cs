@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -448,23 +447,12 @@ internal sealed class RetryForTests : IDisposable
         Assert.That(await other.StatusesAsync(Name), Is.EqualTo("failed"));
     }
 
-    [Test]
-    public async Task It_needs_all_nodes_to_have_0_7_and_so_does_its_default()
-    {
-        using var world = WithDefault(ClusterVersion.V06);
-        var refused = await world.PostAsync("createTask", JobWorld.TaskOf("other", "+1h", ForAMinute));
-        await world.CreateAsync(Name, "+1h");
-
-        Assert.That(refused.Text, Does.Contain("upgrade_pending"));
-        Assert.That(await RetryOfAsync(world), Does.Contain("max_attempts"));
-    }
-
     [TestCase("+1h", "", """{"for":86400}""")]
     [TestCase("+1h", """ "retry": {"max_backoff": 9} """, """{"max_attempts":5,"min_backoff":1,"max_backoff":9}""")]
     [TestCase("@every 1h", "", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
     public async Task The_default_is_for_one_time_tasks_without_retry(string format, string options, string expected)
     {
-        using var world = WithDefault(ClusterVersions.Newest);
+        using var world = WithDefault();
 
         await world.CreateAsync(Name, format, options);
 
@@ -474,10 +462,11 @@ internal sealed class RetryForTests : IDisposable
     [Test]
     public async Task A_repeated_create_finds_its_task_after_the_default_has_changed([Values] bool isPast)
     {
-        using var world = WithDefault(ClusterVersion.V06);
+        using var world = WithDefault();
         var task = JobWorld.TaskOf(Name, "+1h").Replace("+1h", "1800000010");
-        await world.DoAsync("createTask", task);
-        await world.RaiseToAsync(ClusterVersions.Newest);
+        using var before = new JobWorld();
+        await before.DoAsync("createTask", task);
+        await world.Proposer.ProposeAsync(before.Log.Entries[^1].Payload);
         await world.PassAsync(isPast ? 30 : 0);
 
         var repeated = await world.DoAsync("createTask", task);
@@ -487,8 +476,8 @@ internal sealed class RetryForTests : IDisposable
         Assert.That((Text(repeated, "existing"), different.Code == 0), Is.EqualTo(("True", false)));
     }
 
-    private static JobWorld WithDefault(ClusterVersion version) => new(
-        version, adapt: static parts => parts with
+    private static JobWorld WithDefault() => new(
+        adapt: static parts => parts with
         {
             Settings = parts.Settings with { DefaultRetryFor = TimeSpan.FromHours(24) },
         });

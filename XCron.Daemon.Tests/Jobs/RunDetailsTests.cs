@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -95,18 +94,6 @@ internal sealed class RunDetailsTests : IDisposable
         await _world.StopsAsync(_world.Calls[0], "failed");
 
         Assert.That(await RowsAsync(), Is.EqualTo("failed pod-9 line 9"));
-    }
-
-    [Test]
-    public async Task Before_the_upgrade_a_report_counts_without_them()
-    {
-        using var world = new JobWorld(ClusterVersion.V04);
-        await world.CreateAsync("job", "+1s", Once);
-        await world.PassAsync(1);
-
-        await world.StopsAsync(world.Calls[0], "ok", Details("pod-1", "done"));
-
-        Assert.That(Show((await world.RunsAsync("job")).Single()), Is.EqualTo("ok"));
     }
 
     [TestCase(ReportRules.MaxMessageBytes, 42, 2730)]

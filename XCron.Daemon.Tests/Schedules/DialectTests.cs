@@ -103,20 +103,6 @@ internal sealed class DialectTests
         string Pick(params string[] choices) => choices[random.Next(choices.Length)];
     }
 
-    [TestCase("0 0 9 ? * 2-6", false)]
-    [TestCase("0 10 * * ? *", false)]
-    [TestCase("TZ=Australia/Darwin 0 0 * jul wed", false)]
-    [TestCase("TZ=Australia/Darwin @every 336h", false)]
-    [TestCase("@Weekly", false)]
-    [TestCase("2030-12-24 08:00:00", true)]
-    [TestCase("@every 14d", true)]
-    [TestCase("0 0 L * *", true)]
-    [TestCase("0 0 0 * * ? *", true)]
-    [TestCase("TZ=UTC spring(@daily)", true)]
-    [TestCase("rate(1 hour)", true)]
-    public void Syntax_that_0_2_cannot_read_is_recognized(string format, bool isNew) =>
-        Assert.That(ScheduleParser.HasNewSyntax(format), Is.EqualTo(isNew));
-
     private static string? TimesOf(string expression) =>
         ScheduleParser.Parse(expression, "UTC", 0) is ScheduleParse.Parsed parsed ? TimesOf(parsed.Schedule) : null;
 

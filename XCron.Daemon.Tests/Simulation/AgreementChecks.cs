@@ -1,6 +1,5 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -134,11 +133,10 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
         if (model is { FailingMs: not 0, Task: { IsAlerted: false, Watch.OnlyLatest: false } })
             yield return $"has failed for {model.FailingMs}, and has no incident";
 
-        // The model does not know the failures in a backup, and in 0.4 a retry hides a failure from status.
+        // The model does not know the failures in a backup.
         if (history.BackupOf(survey.Name) is null && isFailing && model.Failed.IsEmpty)
             yield return "is failing in status, and all its failures are settled";
-        if (model.Task.IsAlerted && !isFailing
-            && !history.Steps.Exists(static step => step.Version == ClusterVersion.V04))
+        if (model.Task.IsAlerted && !isFailing)
             yield return "has the incident of a failure, and status does not show it";
     }
 }

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// All named tasks and all queues after a log entry that a client asked for. It is read from the records themselves,
 /// and from no index of the product.
 /// </summary>
-internal sealed record Census(long AtMs, Cause Cause, ClusterVersion Version, IReadOnlyList<SeenTask> Tasks)
+internal sealed record Census(long AtMs, Cause Cause, IReadOnlyList<SeenTask> Tasks)
 {
     private readonly Dictionary<string, SeenTask> _byName = Tasks.ToDictionary(static task => task.Name);
 
@@ -39,7 +39,7 @@ internal sealed record Census(long AtMs, Cause Cause, ClusterVersion Version, IR
                 Followers = record.Followers,
             },
         ];
-        return new Census(atMs, cause, state.Version, tasks)
+        return new Census(atMs, cause, tasks)
         {
             Queues = state.Queues.All.ToDictionary(
                 static queue => queue.Name, static queue => queue.Limits.MaxConcurrent),

@@ -73,10 +73,6 @@ internal sealed class ChainChecks(History history, Action<string> wrong)
         FinishedRun[]? ended = null;
         foreach (var follower in _current.Values.Where(follower => follower.Format[1] == name))
         {
-            // Before 0.4, an import can leave a chain broken.
-            if (happened.Version < ClusterVersion.V04 && follower.Task.Created.Cause == Cause.Import
-                && !happened.After.Followers.Contains(follower.Task.Id))
-                continue;
             foreach (var run in ended ??= [.. Ended(happened)])
                 follower.Hear(happened.Task, run);
         }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -55,7 +54,7 @@ internal sealed class DaysWorkload(SimulationPlan plan, SimulationWorld world)
             foreach (var name in (string[])[_declared.Name, "days/next"])
             {
                 for (var day = _firstDay; day <= _lastDay; day++)
-                    Do(() => Retry(name, day, plan.UpgradeMs != 0 && Unpaid.All(one => one.Day != day)));
+                    Do(() => Retry(name, day, unlessSettled: false));
             }
         }
 
@@ -104,9 +103,7 @@ internal sealed class DaysWorkload(SimulationPlan plan, SimulationWorld world)
 
     private void Meddle()
     {
-        // Before 0.7, a day is not known by its date.
-        if (History.NowMs > History.StartMs + plan.LengthMs || world.Machines.All(
-            static machine => machine.Process?.State.Version != ClusterVersions.Newest))
+        if (History.NowMs > History.StartMs + plan.LengthMs)
             return;
 
         _isDown = Random.Next(4) == 0;
@@ -132,7 +129,7 @@ internal sealed class DaysWorkload(SimulationPlan plan, SimulationWorld world)
                 Backfill(Math.Max(_firstDay, day - 2), day);
                 break;
             case 7 or 8:
-                Retry(_declared.Name, day, unlessSettled: plan.UpgradeMs != 0 || Random.Next(2) == 0);
+                Retry(_declared.Name, day, unlessSettled: Random.Next(2) == 0);
                 break;
             default:
                 OnTask("backfill", "\"cancel\":true");

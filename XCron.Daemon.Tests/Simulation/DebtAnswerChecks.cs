@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -22,15 +21,6 @@ internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
                 && operation.Has("run_id")
                 && !operation.Body.Contains($"\"{operation.RunId}\"", StringComparison.Ordinal))
                 verdict.Wrongs.Add($"the retry {operation.Body} has changed the id to {operation.RunId}");
-            else if (operation.Code == ApiCode.Conflict && operation.Text.Contains("0.4", StringComparison.Ordinal))
-                verdict.Count("refused before 0.4");
-        }
-
-        foreach (var step in history.Steps.Where(static step => step.Version < ClusterVersion.V04))
-        {
-            if (step.Command is { Dismiss: not null } or { Retry: not null } or { Watch: not null }
-                || Array.Exists(step.Tasks, static task => task.Definition.DoneWithinMs != 0))
-                verdict.Wrongs.Add($"the log has something of 0.4 before the upgrade: {step}");
         }
 
         var opened = history.Steps.SelectMany(static step => step.Tasks)

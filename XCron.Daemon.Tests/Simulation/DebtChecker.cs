@@ -36,7 +36,7 @@ internal sealed class DebtChecker(
 
         new DebtAnswerChecks(history, _verdict).Check();
         new AgreementChecks(history, new RepairChecks(history, _verdict).Check(), _verdict).Check(alerts);
-        new JournalChecks(history, _verdict, timeouts.RecoveryMs).Check();
+        new JournalChecks(history, _verdict).Check();
         new StateChecks(history, _quiet.Free, _verdict.Wrongs.Add).Check(long.MaxValue);
         CheckCoverage();
         return _verdict.Report(history);

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 using XCron.Raft.Tests.Simulation;
@@ -123,7 +122,6 @@ internal sealed class DebtCheckerTests
         _history.Steps.Insert(0, _history.Steps[0] with
         {
             Command = new TaskCommand { SetCalendar = new CalendarMessage { Name = "closed" } }, Tasks = [],
-            Version = ClusterVersion.V04,
         });
         Change(First, static task => task with { Definition = new(task.Definition) { Calendar = "closed" } });
 

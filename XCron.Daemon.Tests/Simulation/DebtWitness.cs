@@ -35,7 +35,6 @@ internal sealed class DebtWitness(SimulationWorld world)
         world.History.Steps.Add(new DebtStep(nowMs, command, [.. changed.OrderBy(static view => view.Depth)])
         {
             ClockMs = _clockMs,
-            Version = state.Version,
             IsAccepted = result.Code == ResultCode.Ok,
             Journaled = JournaledBy(command.Author, state),
             Dismissed = command.Dismiss is null ? 0 : DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed,
@@ -124,8 +123,6 @@ internal sealed record DebtStep(long AtMs, TaskCommand Command, DebtView[] Tasks
 {
     /// <summary>The latest time that has come so far, in truth or by a wrong clock that has reached the log.</summary>
     public long ClockMs { get; init; }
-
-    public ClusterVersion Version { get; init; }
 
     public bool IsAccepted { get; init; }
 

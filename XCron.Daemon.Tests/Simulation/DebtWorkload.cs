@@ -1,6 +1,5 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -26,8 +25,6 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
 
     private long NowMs => world.History.NowMs;
 
-    private bool StartsWatched => plan.UpgradeMs == 0 || plan.OldRelease >= ClusterVersion.V04;
-
     public void Begin()
     {
         _client.Insist("setQueue", 0, Queue(isPaused: false), () => _client.Insist("setCalendar", 0, Calendar(), () =>
@@ -42,8 +39,6 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         foreach (var audit in Enumerable.Range(1, Audits))
             world.Agenda.After(auditedMs * audit / Audits, () => Audit(withFlood: audit % 10 == 0));
         world.Agenda.After(Random.NextInt64(plan.LengthMs / 3, plan.LengthMs * 8 / 10), () => BackUp(tries: 1));
-        if (!StartsWatched)
-            world.Agenda.After(plan.UpgradeMs + (plan.LengthMs / 20), () => _chains.ForEach(Update));
 
         // Whatever is still held back must get its run or its row.
         world.Agenda.After(plan.LengthMs + (world.Timeouts.RecoveryMs / 2), () =>
@@ -60,8 +55,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
 
     private void Create(WatchedChain chain, int index)
     {
-        // Before the upgrade, the option is refused. It is set later.
-        var body = index > 0 ? chain.Followers[index - 1] : chain.Body(StartsWatched);
+        var body = index > 0 ? chain.Followers[index - 1] : chain.Body();
         _client.Insist("createTask", 0, body, () =>
         {
             if (index < chain.Followers.Count)
@@ -175,7 +169,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         // During a restore, an apply would give the name to a new task. The restore would refuse the old one.
         var isBeingRestored = world.History.BackupOf(chain.Name) is not null && Latest(chain.Name).IsGone;
         if (Random.Next(3) == 0 && !isBeingRestored)
-            Ask("apply", $$"""{"set":"{{chain.Name}}","adopt":true,"tasks":[{{chain.Body(isWatched: true)}}]}""");
+            Ask("apply", $$"""{"set":"{{chain.Name}}","adopt":true,"tasks":[{{chain.Body()}}]}""");
         else
             Ask("updateTask", chain.Changes());
     }
@@ -214,7 +208,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         if (!chain.Names.TrueForAll(name => Latest(name).IsGone && !HasSettledFailure(name, backup.TakenMs)))
             return;
         world.History.Backups.Add(backup);
-        var call = StartsWatched && plan.Seed % 3 != 0 ? "import?paused=true" : "import";
+        var call = plan.Seed % 3 != 0 ? "import?paused=true" : "import";
         _client.Insist(call, 0, backup.Lines, static () => { });
     }
 

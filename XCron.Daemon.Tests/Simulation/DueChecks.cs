@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -37,8 +36,7 @@ internal sealed class DueChecks(
         var served = new Dictionary<long, LogEvent>();
         foreach (var (by, run) in runs)
         {
-            if (by.Version >= ClusterVersion.V03 && run.Sequence != run.ScheduledMs
-                && by.After!.Definition.Type == TaskType.Periodic)
+            if (run.Sequence != run.ScheduledMs && by.After!.Definition.Type == TaskType.Periodic)
                 wrong($"the run of {task.Id} (story {task.Story}) for {run.ScheduledMs} has the id {run.Sequence}");
 
             // An update by a clock that is behind can make a time due again. That needs an update between the runs.

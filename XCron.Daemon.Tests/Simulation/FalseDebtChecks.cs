@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Simulation.WatchedTask;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -78,9 +77,7 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
         if (task.Predecessor?.Confirmed.Exists(run => run.TimeMs == timeMs && run.HeardMs < step.AtMs) == false)
             return false;
 
-        // Before 0.6, a day that was off in between lost its dismissal.
-        return dismissal.ScheduledMs == timeMs && !MayBeForgotten(timeMs, step.AtMs, audit)
-            && (step.Version >= ClusterVersion.V06 || task.CalendarAt(audit.AnsweredMs).SinceMs < step.AtMs);
+        return dismissal.ScheduledMs == timeMs && !MayBeForgotten(timeMs, step.AtMs, audit);
     }
 
     /// <summary>With only_latest, a task knows nothing about the times after its oldest open one.</summary>

@@ -304,20 +304,6 @@ internal sealed class GreyFailureTests
         Assert.That(Machines.Select(one => ClusterOf(one).CanLose), Is.All.EqualTo(1));
     }
 
-    [Test]
-    public void Older_nodes_that_report_no_links_count_while_they_answer()
-    {
-        Form();
-        var (newer, older) = (_cluster.Leader, _cluster.Followers);
-        Array.ForEach(older, static one => one.HidesCondition = true);
-        _cluster.GoOn(5000);
-        Assert.That(ClusterOf(newer).CanLose, Is.EqualTo(1));
-
-        _cluster.CutOff(older[0]);
-        _cluster.GoOn(5000);
-        Assert.That(ClusterOf(newer).CanLose, Is.Zero);
-    }
-
     private static bool IsOfWrites(Finding found) => found.Kind == FindingKinds.WritesFailing;
 
     private static string[] KindsOf(StatusResponse status) => [.. status.Problems.Select(static found => found.Kind)];

@@ -29,7 +29,7 @@ internal sealed class History(VirtualTime time)
     public List<(long AtMs, string Body)> Alerts { get; } = [];
 
     /// <summary>In the order of the log. The first is of the empty state.</summary>
-    public List<Census> Censuses { get; } = [new(0, Cause.Other, ClusterVersion.V02, [])];
+    public List<Census> Censuses { get; } = [new(0, Cause.Other, [])];
 
     public List<StateSample> Samples { get; } = [];
 
@@ -106,8 +106,6 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
     public OwnerSession Session { get; init; }
 
     /// <summary>The rules by which the command was applied.</summary>
-    public ClusterVersion Version { get; init; }
-
     public Cause Cause { get; init; }
 
     /// <summary>Of a result that was recorded.</summary>

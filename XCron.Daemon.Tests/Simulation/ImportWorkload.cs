@@ -1,6 +1,5 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -37,8 +36,7 @@ internal sealed class ImportWorkload(
         if (!file.Set.Tasks.Any(static task => task.After is not null))
             return;
 
-        // Before 0.4, a waiting job can take the slot of one that is imported later.
-        if (world.History.Censuses[^1].Version >= ClusterVersion.V04 && Random.Next(2) == 0)
+        if (Random.Next(2) == 0)
             file.AddJobs();
         CreateQueues(file.IsBackup ? [] : file.Queues, () => world.Agenda.After(1, () => Interrupt(file)));
     });
@@ -101,21 +99,14 @@ internal sealed class ImportWorkload(
                 break;
         }
 
-        // A chain that is broken must still be there when the cluster version is raised.
-        var upgradeMs = plan.UpgradeMs == SimulationPlan.Never ? 0 : plan.UpgradeMs;
-        var untilUpgradeMs = Math.Max(0, world.History.StartMs + upgradeMs - world.History.NowMs);
-        world.Agenda.After(
-            untilUpgradeMs + Random.NextInt64(plan.LengthMs / 12, plan.LengthMs / 6), () => Remove(file));
+        world.Agenda.After(Random.NextInt64(plan.LengthMs / 12, plan.LengthMs / 6), () => Remove(file));
     }
 
-    /// <summary>Creates a predecessor that follows its own follower. Before 0.4, nothing refuses that.</summary>
+    /// <summary>Creates a predecessor that follows its own follower.</summary>
     private void TryCycle(ImportFile file, Action next)
     {
         var follower = AnyFollower(file);
-        if (world.History.Censuses[^1].Version >= ClusterVersion.V04)
-            Ask("createTask", new SetTask(follower.After!, $"@after {follower.Name}", 0).Body(), next);
-        else
-            next();
+        Ask("createTask", new SetTask(follower.After!, $"@after {follower.Name}", 0).Body(), next);
     }
 
     private void CreateByRename(string name) => Create(name + "-new", sets.Schedule(), created =>

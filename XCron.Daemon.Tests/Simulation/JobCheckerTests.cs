@@ -119,17 +119,15 @@ internal sealed class JobCheckerTests
         Assert.That(Judge(endMs: 4000), Has.Exactly(1).Contains(wrong));
     }
 
-    [TestCase(ClusterVersion.V03, 0)]
-    [TestCase(ClusterVersion.V04, 1)]
-    public void An_imported_follower_without_a_link_is_owed_its_runs_from_0_4_on(ClusterVersion version, int wrongs)
+    [Test]
+    public void An_imported_follower_without_a_link_is_owed_its_runs()
     {
         CreateFollower("@after job");
         _history.Log[^1] = _history.Log[^1] with { Cause = Cause.Import };
         var job = Accept(Create(1), out _);
         Change(3000, LogKind.Report, job, Ended(job, RunStatus.Ok));
-        _history.Log[^1] = _history.Log[^1] with { Version = version };
 
-        Assert.That(Judge(endMs: 4000), Has.Exactly(wrongs).Contains("has 0 runs for 60000; must have 1"));
+        Assert.That(Judge(endMs: 4000), Has.Exactly(1).Contains("has 0 runs for 60000; must have 1"));
     }
 
     [TestCase("@after other", "@after job", 1)]
@@ -143,18 +141,16 @@ internal sealed class JobCheckerTests
         Assert.That(Judge(endMs: 4000), Has.Exactly(wrongs).Contains("has 0 runs for 60000; must have 1"));
     }
 
-    [TestCase(ClusterVersion.V03, true, 1)]
-    [TestCase(ClusterVersion.V03, false, 0)]
-    [TestCase(ClusterVersion.V04, false, 1)]
-    public void A_delete_of_a_job_that_a_worker_may_have_is_found(ClusterVersion version, bool isAccepted, int wrongs)
+    [Test]
+    public void A_delete_of_a_job_that_a_worker_may_have_is_found([Values] bool isAccepted)
     {
         var job = Accept(Create(1), out _);
         if (!isAccepted)
             _history.Log.RemoveAt(_history.Log.Count - 1);
         var before = _history.Log[^1].After;
-        _history.Log.Add(new LogEvent(1020, LogKind.Delete, job.Id, before, null) { Version = version });
+        _history.Log.Add(new LogEvent(1020, LogKind.Delete, job.Id, before, null));
 
-        Assert.That(Judge(endMs: 2000), Has.Exactly(wrongs).Contains("deleted while a worker"));
+        Assert.That(Judge(endMs: 2000), Has.Exactly(1).Contains("deleted while a worker"));
     }
 
     [Test]

@@ -78,12 +78,11 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
             wrong($"its work counts as not started, but the service saw {seen}: {happened}");
     }
 
-    /// <summary>From 0.4 on, a claimed run counts too, because its request may have arrived.</summary>
+    /// <summary>A claimed run counts too, because its request may have arrived.</summary>
     private void CheckDelete(LogEvent happened)
     {
         if (happened.Kind == LogKind.Delete && Array.Exists(RunsOf(happened.Before), run => IsAccepted(run)
-            || (happened.Version >= ClusterVersion.V04
-                && run is { IsWithWorker: true } or { State: RunState.Claimed, IsUnsent: false })))
+            || run is { IsWithWorker: true } or { State: RunState.Claimed, IsUnsent: false }))
             wrong($"deleted while a worker may have its job: {happened}");
     }
 

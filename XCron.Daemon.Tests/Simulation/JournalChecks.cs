@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Whether the log entry that changes a task also writes that into the journal, and whether a task that was restored
 /// paused sends nothing by itself.
 /// </summary>
-internal sealed class JournalChecks(History history, DebtVerdict verdict, long upgradeSlackMs)
+internal sealed class JournalChecks(History history, DebtVerdict verdict)
 {
     private readonly Dictionary<TaskId, DebtView> _known = [];
 
@@ -21,8 +21,7 @@ internal sealed class JournalChecks(History history, DebtVerdict verdict, long u
             foreach (var task in step.Tasks)
             {
                 var before = _known.GetValueOrDefault(task.Id) is { IsGone: false } known ? known : null;
-                if (step.Version >= ClusterVersion.V04)
-                    CheckEntry(before, task, step);
+                CheckEntry(before, task, step);
                 CheckHeld(before, task, step);
                 _known[task.Id] = task;
             }
@@ -39,18 +38,12 @@ internal sealed class JournalChecks(History history, DebtVerdict verdict, long u
         if (!isChanged)
             return;
 
-        // A node can propose a command just before it learns of the upgrade.
-        if (command.Author is null && IsNearUpgrade(step))
-            return;
         if (!step.Journaled.Contains(task.Id.Value))
             verdict.Wrong(task, $"was changed by {command.KindCase}, and the journal has no entry", step.AtMs);
         if (task is { Pause.TimeMs: 0 } && before is { Pause: null })
             verdict.Wrong(task, "was paused, and does not say when", step.AtMs);
         verdict.Count("changes in the journal");
     }
-
-    private bool IsNearUpgrade(DebtStep step) =>
-        step.AtMs - history.Steps.Find(static first => first.Version >= ClusterVersion.V04)!.AtMs < upgradeSlackMs;
 
     private void CheckHeld(DebtView? before, DebtView task, DebtStep step)
     {

@@ -15,7 +15,6 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
     private readonly HashSet<TaskId> _seen = [];
     private readonly HashSet<TaskId> _orphans = [];
     private readonly HashSet<TaskId> _linked = [];
-    private readonly HashSet<TaskId> _broken = [];
     private readonly HashSet<TaskId> _told = [];
 
     /// <summary>How often what the checks are about has happened.</summary>
@@ -75,7 +74,7 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
         else if (census.IsLinked(follower))
         {
             if (_linked.Add(follower.Id) && _orphans.Contains(follower.Id))
-                Count(_broken.Contains(follower.Id) ? "mended" : $"linked by {census.Cause}");
+                Count($"linked by {census.Cause}");
         }
         else if (census.Find(follower.After!) is null)
         {
@@ -83,11 +82,6 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
                 Broken(follower, $"{follower} has lost its predecessor: {census}");
             else if (_orphans.Add(follower.Id))
                 Count("orphans");
-        }
-        else if (mayWait && census.Version < ClusterVersion.V04)
-        {
-            if (_broken.Add(follower.Id))
-                Count("broken before 0.4");
         }
         else
         {
@@ -99,7 +93,7 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
     private void CheckImported(Census census, SeenTask task)
     {
         var (import, file, _) = history.Imports.Find(one => Array.Exists(one.Tasks, line => line.Id == task.Id));
-        if (import is null || history.CensusesDuring(import).First().Version < ClusterVersion.V04)
+        if (import is null)
             return;
         if (Array.Find(file, line => line.After == task.Name && !_seen.Contains(line.Id)) is { } follower)
             wrong($"{task} was imported without its follower {follower.Name}: {census}");

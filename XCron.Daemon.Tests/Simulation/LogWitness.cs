@@ -26,6 +26,8 @@ internal sealed class LogWitness(History history)
 
         _seen = entry.Index;
         var command = TaskCommand.Parser.ParseFrom(entry.Payload.Span);
+        if (state.Version < ClusterVersions.Floor && command.Raise is null)
+            throw new InvalidOperationException($"A command is in the log below the floor: {command}");
         var look = new Look(command, TakesCensuses ? state.TaskBytes : 0);
         if (Debts is not null)
             return look;
@@ -89,7 +91,6 @@ internal sealed class LogWitness(History history)
             var happened = new LogEvent(history.NowMs, KindOf(command, before, after), id, before, after)
             {
                 Session = SessionOf(command),
-                Version = state.Version,
                 Cause = CauseOf(command),
             };
             if (command.KindCase == TaskCommand.KindOneofCase.Finish)
@@ -120,10 +121,7 @@ internal sealed class LogWitness(History history)
         {
             if (state.Find(before.Id) is { } after && after.Revision != before.Revision
                 && history.Log.FindIndex(first, happened => happened.Task == before.Id) < 0)
-            {
-                history.Log.Add(
-                    new LogEvent(history.NowMs, LogKind.Follow, before.Id, before, after) { Version = state.Version });
-            }
+                history.Log.Add(new LogEvent(history.NowMs, LogKind.Follow, before.Id, before, after));
         }
     }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -68,19 +67,15 @@ internal sealed class OrderWorkload(SimulationPlan plan, SimulationWorld world)
     private bool IsBehind(DebtView task) => task.Definition.InOrder
         && task.Owed.Append(task.NextDueMs).Any(timeMs => timeMs != 0 && timeMs <= EndMs);
 
-    /// <summary>Before the upgrade, a chain starts without the option, or waits.</summary>
     private void Add()
     {
         if (_chains.Count == Chains || NowMs > EndMs)
             return;
         var chain = new OrderedChain(_chains, world);
-        var isEarly = !world.Release.Has(Rule.TimesInOrder) && !chain.IsFixed;
-        _client.Insist("apply", 0, chain.Body(!isEarly), () =>
+        _client.Insist("apply", 0, chain.Body(true), () =>
         {
             _chains.Add(chain);
             world.Agenda.After(1, Add);
-            if (isEarly)
-                world.Agenda.After(plan.UpgradeMs + (5 * UnitMs), () => Switch(chain, isInOrder: true));
         });
     }
 

@@ -7,9 +7,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <summary>Whether a repair sends a settled time only if its request names it, and keeps the id of the work.</summary>
 internal sealed class RepairChecks(History history, DebtVerdict verdict)
 {
-    private readonly long _upgradedMs =
-        history.Steps.Find(static step => step.Version >= ClusterVersion.V05)?.AtMs ?? long.MaxValue;
-
     /// <summary>Returns the model of each task after each of its changes, in the order of the log.</summary>
     public List<RepairModel> Check()
     {
@@ -58,7 +55,7 @@ internal sealed class RepairChecks(History history, DebtVerdict verdict)
             : null;
     }
 
-    private string? WhyNotToSend(RepairModel before, OpenRun run, ClientOperation request)
+    private static string? WhyNotToSend(RepairModel before, OpenRun run, ClientOperation request)
     {
         var isBulk = request.Call == "runFailed" && !request.Has("run_ids");
         var rows = before.RowsAt(run.ScheduledMs).ToList();
@@ -67,9 +64,8 @@ internal sealed class RepairChecks(History history, DebtVerdict verdict)
         var isForgotten = before.Task.Watch.WithinMs == 0 && rows.Count == 0 && request.Call == "retryRun"
             && (!request.IsAcknowledged || $"{request.Data}".Contains("has forgotten", StringComparison.Ordinal));
 
-        // In 0.4, a repair that is on its way does not notice a dismissal.
         if (before.Settled.GetValueOrDefault(run.ScheduledMs) is { } settled && !isForgotten
-            && Math.Min(settled.AtMs, _upgradedMs) < request.InvokedMs && (isBulk || request.Has("unless_settled")))
+            && settled.AtMs < request.InvokedMs && (isBulk || request.Has("unless_settled")))
             return $"has sent a settled time ({settled}) that nobody named";
         return isBulk && before.Task.Definition.MaxAttempts == 1
             && rows.MaxBy(static row => row.Sequence) is { Work: >= Work.Unknown } last

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
@@ -93,9 +92,7 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
             {
                 Settled = wasNeverOpen ? Settled.Remove(timeMs) : Settled,
                 Failed = Failed.Add(timeMs),
-                FailingMs = isLatest && step.Version >= ClusterVersion.V05 && task.Owed.Contains(timeMs)
-                    ? timeMs
-                    : FailingMs,
+                FailingMs = isLatest && task.Owed.Contains(timeMs) ? timeMs : FailingMs,
             },
             _ => next,
         };
@@ -115,8 +112,7 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
         if (lastMs <= Task.Older.UntilMs)
             return this;
 
-        // 0.4 only ends debts.
-        long[] runs = step.Version < ClusterVersion.V05 ? [] :
+        long[] runs =
         [
             .. Task.Rows.Where(static row => row.Status != RunStatus.Skipped).Select(static row => row.ScheduledMs)
                 .Concat(Task.Open.Select(static run => run.ScheduledMs)).Concat(Failed).Where(IsMeant),

@@ -19,11 +19,6 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
     // Of the rows that a task has dropped, it knows only the latest end. It may have done any time until then.
     private readonly Dictionary<TaskId, long> _forgottenUntilMs = [];
 
-    // The earlier release kept no rows for missed times.
-    private readonly long _rowsSinceMs = history.Steps[0].Version >= ClusterVersion.V04
-        ? 0
-        : history.Steps.Find(static step => step.Version >= ClusterVersion.V04)!.ClockMs + WatchedTask.MarginMs;
-
     /// <summary>Also notes in each due time when it got its run or its row.</summary>
     public void Check(List<DebtStep> steps)
     {
@@ -83,8 +78,6 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
                 CheckFollower(next.View.Id, before, row, step);
         }
 
-        if (step.Version < ClusterVersion.V04)
-            return;
         CheckShown(watched, task, usedMs, step.AtMs);
         CheckIds(before, task, step);
         CheckForgotten(before, task, step);
@@ -140,7 +133,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
     {
         // After a new schedule or a corrected clock, the next due time can be before one that was used.
         untilMs = task.NextDueMs == 0 ? untilMs : Math.Min(untilMs, task.NextDueMs - 1);
-        if (watched.Between(_rowsSinceMs, untilMs).FirstOrDefault(time =>
+        if (watched.Between(0, untilMs).FirstOrDefault(time =>
             time.IsSure(atMs, atMs) && time.ShownMs == long.MaxValue && time.Ms != task.QueuedMs) is { } vanished)
             verdict.Wrong(task, $"has passed {DueTime.Show(vanished.Ms)} without a run or a row", atMs);
     }
@@ -178,7 +171,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             calls.RemoveAll(call => call.StartMs < _openedMs.GetValueOrDefault((task.Id, row.Sequence)));
 
         // A node that was paused can send an attempt after the run has ended.
-        if (step.Version >= ClusterVersion.V04 && calls.Find(call => call.Attempt <= row.Attempt
+        if (calls.Find(call => call.Attempt <= row.Attempt
             && (call.StartMs <= step.AtMs || !OpensAgain(task.Id, row, step, call.StartMs))) is { } seen)
             verdict.Wrong(task, $"says not_started of run {row.Sequence}, and its service saw {seen}", step.AtMs);
         verdict.Count("not started");
@@ -225,17 +218,12 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             verdict.Wrong(task, $"has lost the open run {open.Sequence} without a row", step.AtMs);
     }
 
-    /// <summary>Older releases let a run by hand take the next due time if an update had just made it so.</summary>
-    private bool WasTakenBefore06(DebtView task, long timeMs) => history.Steps.Exists(step =>
-        step is { Version: < ClusterVersion.V06, Command.Run: { OffSchedule: true } run } && run.ScheduledMs == timeMs
-        && Array.Exists(step.Tasks, one => one.Id == task.Id && one.NextDueMs == timeMs));
-
     private void CheckIds(DebtView before, DebtView task, DebtStep step)
     {
         var runs = RunsOf(task).ToList();
         foreach (var (id, count) in runs.CountBy(static run => run.Sequence))
         {
-            if (count > 1 && !WasTakenBefore06(task, id))
+            if (count > 1)
                 verdict.Wrong(task, $"has the run {id} twice", step.AtMs);
         }
 

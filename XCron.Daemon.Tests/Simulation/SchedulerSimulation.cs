@@ -13,7 +13,6 @@ internal sealed class SchedulerSimulation
     private readonly Nemesis _nemesis;
     private readonly Workload _workload;
     private readonly AlertHook _alerts;
-    private readonly Upgrade _upgrade;
 
     public SchedulerSimulation(int seed, WorkloadKind kind = WorkloadKind.General)
     {
@@ -35,7 +34,6 @@ internal sealed class SchedulerSimulation
         _workload = new Workload(Plan, _world, _nemesis);
         var remindAfter = TimeSpan.FromMilliseconds(Plan.IsWatched ? Plan.LengthMs / 10 : 0);
         _alerts = new AlertHook(_world, remindAfter, Plan.IsNeglected ? NeglectWorkload.Teams : []);
-        _upgrade = new Upgrade(Plan, _world);
     }
 
     public SimulationPlan Plan { get; }
@@ -50,7 +48,6 @@ internal sealed class SchedulerSimulation
     public SimulationReport Run()
     {
         _alerts.Begin();
-        _upgrade.Begin();
         foreach (var machine in _world.Machines)
             machine.TryStart();
         var ordered = Plan.IsOrdered ? new OrderWorkload(Plan, _world) : null;
@@ -94,7 +91,6 @@ internal sealed class SchedulerSimulation
             _turns.GoOn(2 * NeglectChecker.LastsMs);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
-        _upgrade.RequireDone();
         var report = backfills is not null ? new BackfillChecker(History, backfills).Judge()
             : outages is not null ? new OutageChecker(History, outages, _world.Timeouts).Judge()
             : days is not null ? days.Judge()

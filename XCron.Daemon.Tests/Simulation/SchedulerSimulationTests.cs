@@ -1,7 +1,3 @@
-using XCron.Daemon.State;
-using XCron.Daemon.Tests.State;
-using XCron.Daemon.Tests.Upgrades;
-
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>A fixed set of seeds; XCRON_SEED replays one.</summary>
@@ -104,24 +100,6 @@ internal sealed class SchedulerSimulationTests
     [Category("Slow")]
     public void A_backfill_waits_for_its_failed_repetition_after_the_clock_was_set_back() => Assert.That(
         Run(WorkloadKind.Backfills, firstSeed: 157, seeds: 1).Debts["repeated"], Is.GreaterThan(0));
-
-    [Test]
-    [Category("Slow")]
-    public async Task Until_the_version_is_raised_the_nodes_write_only_what_0_2_reads()
-    {
-        // If a loop proposes something new, the guard ends the simulation.
-        var simulation = new SchedulerSimulation(Enumerable.Range(1, int.MaxValue).First(
-            static seed => SimulationPlan.Draw(seed, new Random(seed))
-                is { Nodes: 5, IsLong: false, HasSets: false }));
-        simulation.World.Release = ClusterVersion.V02;
-
-        var report = simulation.Run();
-
-        var state = simulation.World.Machines[0].Process!.State;
-        Assert.That(report.Wrongs, Is.Empty, $"{report}");
-        Assert.That(state.Version, Is.EqualTo(ClusterVersion.V02));
-        Assert.That(ReleasedFields.Of(state.Version).UnknownIn(await StateFixture.SnapshotOf(state)), Is.Empty);
-    }
 
     [TestCase(4)]
     [TestCase(5, Category = "Release")]

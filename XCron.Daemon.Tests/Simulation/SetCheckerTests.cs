@@ -143,14 +143,13 @@ internal sealed class SetCheckerTests
     }
 
     [Test]
-    public void A_chain_that_an_import_broke_must_be_mended_by_the_upgrade([Values] bool isMended)
+    public void A_chain_that_an_import_has_broken_is_found([Values] bool isLinked)
     {
         Import(code: null);
-        _history.Censuses.Add(new Census(150, Cause.Import, ClusterVersion.V03, [Next]));
-        _history.Censuses.Add(new Census(300, Cause.Other, ClusterVersion.V03, [Unlinked(First), Next]));
-        See(400, Cause.Other, isMended ? First : Unlinked(First), Next);
+        See(150, Cause.Import, Next);
+        See(400, Cause.Other, isLinked ? First : Unlinked(First), Next);
 
-        Assert.That(Judge(), Has.Count.EqualTo(isMended ? 0 : 1).And.All.Contains("is not linked"));
+        Assert.That(Judge(), Has.Count.EqualTo(isLinked ? 0 : 1).And.All.Contains("is not linked"));
     }
 
     [Test]
@@ -219,7 +218,7 @@ internal sealed class SetCheckerTests
     private static SeenTask Unlinked(SeenTask task) => task with { Followers = [] };
 
     private void See(long atMs, Cause cause, params SeenTask[] tasks) => _history.Censuses.Add(
-        new Census(atMs, cause, ClusterVersion.V04, tasks)
+        new Census(atMs, cause, tasks)
         {
             Queues = new Dictionary<string, int> { [Chain.Queue] = Chain.MaxConcurrent },
         });

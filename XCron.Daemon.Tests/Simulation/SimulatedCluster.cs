@@ -46,6 +46,7 @@ internal sealed class SimulatedCluster
     /// <param name="stretch">How patient it is.</param>
     /// <param name="snapshotLogBytes">After how much log a snapshot is taken.</param>
     /// <param name="isWatched">Whether the history is for <see cref="DebtChecker"/>.</param>
+    /// <param name="prepare">Gets each machine first, and says whether it starts.</param>
     public static SimulatedCluster Form(
         int seed,
         int nodes = 3,
@@ -53,7 +54,8 @@ internal sealed class SimulatedCluster
         long startMs = 1000,
         int stretch = 1,
         long snapshotLogBytes = 100_000,
-        bool isWatched = false)
+        bool isWatched = false,
+        Func<SimulatedMachine, bool>? prepare = null)
     {
         var cluster = new SimulatedCluster(new SimulationPlan
         {
@@ -68,7 +70,7 @@ internal sealed class SimulatedCluster
             UsualDelayMs = delayMs,
             IsWatched = isWatched,
         });
-        foreach (var machine in cluster.World.Machines)
+        foreach (var machine in cluster.World.Machines.Where(prepare ?? (static _ => true)))
             machine.TryStart();
         cluster.GoOn(FormingMs * stretch);
         return cluster;

@@ -54,18 +54,13 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
             ? StatusAsync(there, request)
             : Task.FromException<StatusReply>(Unreachable(address));
 
-    private static async Task<StatusReply> StatusAsync(SchedulerProcess there, StatusRequest request)
-    {
-        var reply = await there.Scheduler.Cluster.Status(request, null!);
-        if (there.Machine.HidesCondition)
-            reply.Condition = null;
-        return reply;
-    }
+    private static Task<StatusReply> StatusAsync(SchedulerProcess there, StatusRequest request) =>
+        there.Scheduler.Cluster.Status(request, null!);
 
-    private Task<IdentifyReply> IdentifyAsync(SchedulerProcess there)
+    private static Task<IdentifyReply> IdentifyAsync(SchedulerProcess there)
     {
         var reply = there.Raft.Members.Identity.Reply();
-        reply.Version = (uint)world.Release;
+        reply.Version = (uint)there.Machine.Release;
         return Task.FromResult(reply);
     }
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.State;
 using XCron.Daemon.Tests.Node.History;
 using XCron.Raft;
 using XCron.Raft.Cluster;
@@ -56,8 +57,8 @@ internal sealed class SimulatedMachine(
     /// <summary>How long every write takes at least.</summary>
     public int FlushMs { get; set; }
 
-    /// <summary>It tells the others neither its links nor its troubles, as the releases before 0.5.</summary>
-    public bool HidesCondition { get; set; }
+    /// <summary>The release that it tells the others it runs.</summary>
+    public ClusterVersion Release { get; set; } = ClusterVersions.Newest;
 
     public CertificateTerm[] Certificates { get; set; } = [];
 

@@ -1,12 +1,8 @@
-using XCron.Daemon.State;
-
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>What kind of run a seed means: dense minutes full of faults, or long months with few.</summary>
 internal sealed record SimulationPlan
 {
-    public const long Never = long.MaxValue;
-
     private const long MinuteMs = 60_000;
     private const long DayMs = 24 * 60 * MinuteMs;
 
@@ -68,11 +64,6 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="NeglectWorkload"/> replaces all other clients.</summary>
     public bool IsNeglected { get; init; }
 
-    /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
-    public long UpgradeMs { get; init; }
-
-    public ClusterVersion OldRelease { get; init; } = ClusterVersion.V03;
-
     public long MaxTaskMemoryBytes { get; init; } = 1L << 32;
 
     public static SimulationPlan Draw(int seed, Random random)
@@ -84,7 +75,7 @@ internal sealed record SimulationPlan
         return seed % 2 == 0 ? plan.WithSets() : plan;
     }
 
-    /// <summary>Three minutes around midnight, on one node or three. Some even seeds start at 0.4 or 0.6.</summary>
+    /// <summary>Three minutes around midnight, on one node or three.</summary>
     public static SimulationPlan DrawOrdered(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
         {
@@ -92,34 +83,27 @@ internal sealed record SimulationPlan
             IsOrdered = true,
             StartMs = (random.Next(1, 300) * DayMs) - random.NextInt64(MinuteMs, 2 * MinuteMs),
             LengthMs = 3 * MinuteMs,
-            UpgradeMs = (seed % 8) switch { 0 or 4 => MinuteMs / 2, 6 => 2 * MinuteMs, _ => 0 },
-            OldRelease = seed % 4 == 0 ? ClusterVersion.V04 : ClusterVersion.V06,
             MaxTaskMemoryBytes = seed % 5 == 0 ? MemoryWorkload.LimitBytes : 1L << 32,
         };
 
-    /// <summary>Three minutes, on one node or three. Even seeds start at 0.5 or 0.6.</summary>
+    /// <summary>Three minutes, on one node or three.</summary>
     public static SimulationPlan DrawBackfills(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
         {
             HasBackfills = true,
             LengthMs = 3 * MinuteMs,
-            UpgradeMs = (seed % 4) switch { 0 => MinuteMs / 2, 2 => 2 * MinuteMs, _ => 0 },
-            OldRelease = seed % 4 == 0 ? ClusterVersion.V05 : ClusterVersion.V06,
         };
 
-    /// <summary>Three minutes, on one node or three. Every fourth seed starts at 0.6, and two in five are calm.
-    /// </summary>
+    /// <summary>Three minutes, on one node or three. Two seeds in five are calm.</summary>
     public static SimulationPlan DrawOutages(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
         {
             HasOutages = true,
             IsCalm = seed % 5 is 1 or 2,
             LengthMs = 3 * MinuteMs,
-            UpgradeMs = seed % 4 == 0 ? MinuteMs / 4 : 0,
-            OldRelease = ClusterVersion.V06,
         };
 
-    /// <summary>Twelve days, on one node or three. Every fourth seed starts at 0.6.</summary>
+    /// <summary>Twelve days, on one node or three.</summary>
     public static SimulationPlan DrawDays(int seed, Random random) =>
         DrawLong(seed, random, nodes: seed % 3 == 1 ? 1 : 3) with
         {
@@ -127,8 +111,6 @@ internal sealed record SimulationPlan
             Stretch = 1000,
             LengthMs = 12 * DayMs,
             SnapshotLogBytes = random.Next(8_000, 40_000),
-            UpgradeMs = seed % 4 == 0 && seed % 3 != 1 ? 3 * DayMs : 0,
-            OldRelease = ClusterVersion.V06,
         };
 
     /// <summary>Two weeks around the beginning of a month, on one node or three.</summary>
@@ -142,7 +124,7 @@ internal sealed record SimulationPlan
             SnapshotLogBytes = random.Next(8_000, 40_000),
         };
 
-    /// <summary>Half an hour, on one node or three. Even seeds are calm. Every sixth starts at 0.7 or 0.8.</summary>
+    /// <summary>Half an hour, on one node or three. Even seeds are calm.</summary>
     public static SimulationPlan DrawNeglected(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 3 == 2 ? 1 : 3) with
         {
@@ -150,37 +132,25 @@ internal sealed record SimulationPlan
             IsCalm = seed % 2 == 0,
             Stretch = 5,
             LengthMs = 30 * MinuteMs,
-            UpgradeMs = seed % 6 == 3 ? 10 * MinuteMs : 0,
-            OldRelease = seed % 12 == 3 ? ClusterVersion.V07 : ClusterVersion.V08,
         };
 
-    /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>
+    /// <summary>The same faults and times, with watched tasks.</summary>
     public SimulationPlan Watched() => this with
     {
         IsWatched = true,
         HasSets = false,
         HasGreyFaults = false,
-        UpgradeMs = (Seed % 4) switch { 0 => LengthMs / 3, 2 => LengthMs / 2, _ => 0 },
-        OldRelease = Seed % 4 == 0 ? ClusterVersion.V03 : ClusterVersion.V04,
         Nodes = Seed % 2 == 0 ? Math.Max(Nodes, 3) : Nodes,
         MaxTaskMemoryBytes = 1L << 32,
     };
 
     /// <summary>The seed itself decides, so that a few seeds in a row have every variant.</summary>
-    private SimulationPlan WithSets()
+    private SimulationPlan WithSets() => this with
     {
-        var upgradeMs = (Seed % 16) switch { 4 or 12 => LengthMs * 6 / 10, 8 => Never, _ => 0 };
-        return this with
-        {
-            HasSets = true,
-            Tasks = Tasks / 2,
-            UpgradeMs = upgradeMs,
-
-            // A single node has no member that could keep it from raising the version.
-            Nodes = upgradeMs == 0 ? Nodes : Math.Max(Nodes, 3),
-            MaxTaskMemoryBytes = Seed % 10 == 0 ? MemoryWorkload.LimitBytes : MaxTaskMemoryBytes,
-        };
-    }
+        HasSets = true,
+        Tasks = Tasks / 2,
+        MaxTaskMemoryBytes = Seed % 10 == 0 ? MemoryWorkload.LimitBytes : MaxTaskMemoryBytes,
+    };
 
     private static SimulationPlan DrawDense(int seed, Random random, int nodes)
     {

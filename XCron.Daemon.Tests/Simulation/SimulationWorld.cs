@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using XCron.Raft;
 using XCron.Raft.Runtime;
 using XCron.Raft.Tests.Simulation;
@@ -59,9 +58,6 @@ internal sealed class SimulationWorld
 
     /// <summary>Gets the alerts of the processes that start from now on; null for none.</summary>
     public AlertHook? Alerts { get; set; }
-
-    /// <summary>The release that the nodes tell each other they run.</summary>
-    public ClusterVersion Release { get; set; } = ClusterVersions.Newest;
 
     public Membership Initial { get; }
 

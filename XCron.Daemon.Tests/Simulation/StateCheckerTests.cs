@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using XCron.Raft.Tests.Simulation;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -69,7 +68,7 @@ internal sealed class StateCheckerTests
     public void Growth_far_over_the_limit_is_found(long beforeBytes, long afterBytes, bool hasFault, int wrongs)
     {
         _quiet.Take(0, hasFault ? 200 : 0);
-        _history.Censuses.Add(new Census(100, Cause.Import, ClusterVersion.V04, [])
+        _history.Censuses.Add(new Census(100, Cause.Import, [])
         {
             BytesBefore = beforeBytes, BytesAfter = afterBytes,
         });

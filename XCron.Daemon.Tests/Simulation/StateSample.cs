@@ -32,9 +32,7 @@ internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures 
         await loaded.RestoreAsync(stream, CancellationToken.None);
         return new StateSample(atMs, MemoryFigures.Of(state), MemoryFigures.Of(loaded))
         {
-            UnknownFields = state.Version == ClusterVersions.Newest
-                ? []
-                : ReleasedFields.Of(state.Version).UnknownIn(snapshot),
+            UnknownFields = state.Version > ClusterVersions.Floor ? [] : ReleasedFields.OfFloor.UnknownIn(snapshot),
         };
     }
 }

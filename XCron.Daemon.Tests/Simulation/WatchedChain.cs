@@ -65,8 +65,8 @@ internal sealed class WatchedChain
     private string Options => $"\"done_within\":{_withinSeconds},\"only_latest\":{(_onlyLatest ? "true" : "false")}";
 
     /// <summary>For createTask and apply.</summary>
-    public string Body(bool isWatched) => $$"""{"type":1,"name":"{{Name}}","format":"{{_format}}",{{_settings}}"""
-        + (isWatched && _withinSeconds != 0 ? $",{Options}}}" : "}");
+    public string Body() => $$"""{"type":1,"name":"{{Name}}","format":"{{_format}}",{{_settings}}"""
+        + (_withinSeconds != 0 ? $",{Options}}}" : "}");
 
     /// <summary>For updateTask.</summary>
     public string Changes() => $$"""{"name":"{{Name}}","format":"{{_format}}","""

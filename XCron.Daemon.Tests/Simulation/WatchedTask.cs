@@ -121,7 +121,6 @@ internal sealed class WatchedTask
 /// <summary>A create or an update. Because clocks differ, it counts from somewhere between two times.</summary>
 internal sealed record Edit(long AtMs, long EarliestMs, long LatestMs, TaskDefinition Definition, long NextDueMs)
 {
-    /// <summary>The updates of 0.3 do not have their time.</summary>
     public static Edit Of(DebtStep step, DebtView task) => new(
         step.AtMs, Math.Min(task.EditedMs, step.AtMs), Math.Max(task.EditedMs, step.ClockMs) + WatchedTask.MarginMs,
         task.Definition, task.NextDueMs);

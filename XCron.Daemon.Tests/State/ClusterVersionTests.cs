@@ -1,41 +1,23 @@
 using Google.Protobuf;
-using Google.Protobuf.Reflection;
-using XCron.Daemon.Planning.Compatibility;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Upgrades;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.State;
 
 internal sealed class ClusterVersionTests
 {
-    [TestCase(ClusterVersion.V02)]
-    [TestCase(ClusterVersion.V03)]
-    [TestCase(ClusterVersion.V04)]
-    [TestCase(ClusterVersion.V05)]
-    [TestCase(ClusterVersion.V06)]
-    [TestCase(ClusterVersion.V07)]
-    [TestCase(ClusterVersion.V08)]
-    [TestCase(ClusterVersion.V09)]
-    public void A_version_knows_exactly_the_fields_and_values_that_its_release_recorded(ClusterVersion version)
-    {
-        var commands = OneForEachField(TaskCommand.Descriptor, ReleasedFields.Of(version)).ToArray();
-
-        Assert.That(
-            commands.Where(one => version.Knows(one.Bytes) != one.IsOld).Select(static one => one.Path),
-            Is.Empty);
-        Assert.That(commands.Select(static one => one.Path), Is.SupersetOf(["update.definition.tags.key", "raise"]));
-    }
-
-    /// <summary>The simulations check only the snapshots of versions before the newest.</summary>
+    /// <summary>A new field needs a new cluster version, and a gate that keeps it out until the raise.</summary>
     [Test]
-    public void While_0_9_is_the_newest_version_a_snapshot_can_have_no_field_that_its_release_lacks()
+    public void While_0_9_is_the_newest_version_no_command_or_snapshot_has_a_field_that_its_release_lacks()
     {
-        var release = ReleasedFields.Of(ClusterVersion.V09);
+        var release = ReleasedFields.OfFloor;
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes
             .SelectMany(static message => message.Fields.InFieldNumberOrder());
@@ -44,15 +26,35 @@ internal sealed class ClusterVersionTests
     }
 
     [Test]
-    public void A_new_command_stays_out_of_the_log_until_the_version_is_raised()
+    public async Task No_command_passes_the_guard_below_the_floor([Values] ClusterVersion version)
     {
-        var host = new ApiHost(state: ApiHost.NewState(ClusterVersion.V02));
+        var state = ApiHost.NewState(version);
+        var replica = new InMemoryReplica(new AppliedLog(state).Apply);
 
-        var refusal = Assert.ThrowsAsync<UpgradeNeededException>(
-            async () => await host.Parts.State.Replica.ProposeAsync(TaskCommands.EncodeRaise()));
+        var outcome = await new VersionGuard(replica, state).ProposeAsync(TaskCommands.EncodeProbe());
 
-        Assert.That(refusal?.Obstacle, Does.Contain(ApiHost.OldNode));
-        Assert.That(host.Replica.Proposed, Is.Empty);
+        var passes = version >= ClusterVersions.Floor;
+        Assert.That((outcome is ProposeOutcome.Applied, replica.Proposed.Count > 0), Is.EqualTo((passes, passes)));
+    }
+
+    [TestCase(true, null)]
+    [TestCase(false, ApiReason.UpgradePending)]
+    public async Task A_request_that_needs_a_later_version_tries_to_raise_it(bool isRaised, string? reason)
+    {
+        var host = new ApiHost(state: ApiHost.NewState(ClusterVersion.V08));
+        var state = host.Parts.State with
+        {
+            RaiseVersion = async _ =>
+            {
+                if (isRaised)
+                    await host.Replica.ProposeAsync(TaskCommands.EncodeRaise(ClusterVersion.V09));
+                return new MemberOutcome.Refused("one is old");
+            },
+        };
+
+        var error = await state.RefuseUntilUpgradedAsync(new Rule(ClusterVersion.V09), "this", CancellationToken.None);
+
+        Assert.That(error?.Reason, Is.EqualTo(reason));
     }
 
     [Test]
@@ -62,7 +64,7 @@ internal sealed class ClusterVersionTests
         var log = new AppliedLog(state);
         var before = await StateFixture.Restored(await StateFixture.SnapshotOf(state));
 
-        log.Apply(TaskCommands.EncodeRaise());
+        log.Apply(TaskCommands.EncodeRaise(ClusterVersions.Newest));
         log.Apply(new TaskCommand { Raise = new RaiseVersion() }.ToByteArray());
 
         var after = await StateFixture.Restored(await StateFixture.SnapshotOf(state));
@@ -77,43 +79,5 @@ internal sealed class ClusterVersionTests
         Assert.That(
             () => new AppliedLog(new SchedulerState()).Apply(raise.ToByteArray()),
             Throws.TypeOf<InvalidDataException>().With.Message.Contains("newer version"));
-    }
-
-    /// <summary>For each field at any depth, and each value of an enum: a message in which only that is set.</summary>
-    private static IEnumerable<(string Path, byte[] Bytes, bool IsOld)> OneForEachField(
-        MessageDescriptor type, ReleasedFields release, bool isStep = false)
-    {
-        foreach (var field in type.Fields.InFieldNumberOrder())
-        {
-            var (name, isOld) = (field.Name, release.Has(field));
-            yield return (name, Encode(field, []), isOld);
-            if (!isOld || (isStep && name == "batch"))
-                continue;
-
-            foreach (var value in field.FieldType == FieldType.Enum ? field.EnumType.Values : [])
-                yield return ($"{name}={value.Name}", Encode(field, value.Number), release.Has(field, value.Number));
-            var inner = name == "definition" ? TaskDefinition.Descriptor
-                : name == "earlier_runs" ? RunHistoryMessage.Descriptor
-                : field is { FieldType: FieldType.Message, IsMap: false } ? field.MessageType
-                : null;
-            foreach (var one in inner is null ? [] : OneForEachField(inner, release, name == "steps"))
-                yield return ($"{name}.{one.Path}", Encode(field, one.Bytes), one.IsOld);
-        }
-    }
-
-    private static byte[] Encode(FieldDescriptor field, int value)
-    {
-        var bytes = new byte[16];
-        var writer = new WireWriter(bytes);
-        writer.WriteNumber(field.FieldNumber, (ulong)value);
-        return bytes[..writer.Written];
-    }
-
-    private static byte[] Encode(FieldDescriptor field, byte[] value)
-    {
-        var bytes = new byte[value.Length + 16];
-        var writer = new WireWriter(bytes);
-        writer.WriteBytes(field.FieldNumber, value);
-        return bytes[..writer.Written];
     }
 }

@@ -124,7 +124,7 @@ internal sealed class CommandSource(int seed, ITaskReader reader)
         }
 
         task.RunCount = task.RunSequence - task.OpenRuns.Count;
-        return TaskCommands.EncodeImport([task]);
+        return StateFixture.EncodeImport([task]);
     }
 
     private byte[] Definition(TaskType type) => StateFixture.Definition(

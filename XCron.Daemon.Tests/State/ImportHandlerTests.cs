@@ -195,7 +195,7 @@ internal sealed class ImportHandlerTests
 
     private IReadOnlyList<int> Import(params Imported[] tasks)
     {
-        var result = _fixture.Apply(TaskCommands.EncodeImport(tasks.Select(task => new ImportTask
+        var result = _fixture.Apply(StateFixture.EncodeImport(tasks.Select(task => new ImportTask
         {
             QueuedDueMs = task.QueuedDueMs,
             OpenRuns = { task.OpenRuns },

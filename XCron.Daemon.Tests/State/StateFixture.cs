@@ -57,10 +57,14 @@ internal sealed class StateFixture
         MostDelayMs = mostDelayMs,
     };
 
+    /// <summary>The import command of 0.2, which only old logs have.</summary>
+    public static byte[] EncodeImport(IEnumerable<ImportTask> tasks) =>
+        new TaskCommand { Import = new() { Tasks = { tasks } } }.ToByteArray();
+
     /// <summary>A new task under an id that the test chooses, by an import.</summary>
     public static byte[] PutCommand(
         long id, byte[] definition, long firstDueMs = 1000, long createTimeMs = 500, int delayMs = 0) =>
-        TaskCommands.EncodeImport([new ImportTask
+        EncodeImport([new ImportTask
         {
             TaskId = id,
             CreateTimeMs = createTimeMs,

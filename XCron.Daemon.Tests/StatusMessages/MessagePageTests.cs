@@ -60,7 +60,6 @@ internal sealed class MessagePageTests
         With(Failed with { Cause = "paused", Failures = 1, Error = "HTTP 410" }, "resume", "resume pay/transfer"),
         With(Blocking with { Cause = "cancelled", HeardTime = new(NightMs) }, "check_worker"),
         Blocking with { Cause = "running", Outstanding = false, Next = new() { Action = "wait" } },
-        With(Failed, "upgrade", "node list"),
         Blocking with { Cause = "missing", Next = new() { Action = "create_task" } },
         Blocking with { Cause = "failed", TaskId = null, Name = null, Next = new() { Action = "ask_owner" } },
         With(Failed with { Blocks = true, FormerBody = true }, "retry", "retry 7-1798736400000"),

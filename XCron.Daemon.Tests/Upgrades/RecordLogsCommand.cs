@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using System.Runtime.Loader;
 using Google.Protobuf;
-using XCron.Daemon.Planning.Compatibility;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;
@@ -53,9 +53,9 @@ internal static class RecordLogsCommand
         }
     }
 
-    /// <summary>Every fourth log spends some time at each version. The others have the newest at once.</summary>
+    /// <summary>Every fourth log spends its first half at the floor. The others have the newest at once.</summary>
     private static ClusterVersion VersionAt(int step, int seed, ClusterVersion newest) =>
-        seed % 4 == 0 ? (ClusterVersion)(step * ((int)newest + 1) / Steps) : newest;
+        seed % 4 == 0 && step < Steps / 2 ? ClusterVersions.Floor : newest;
 
     private static async Task<IEnumerable<byte[]>> OfCallsAsync(int seed, ClusterVersion newest)
     {
@@ -78,14 +78,15 @@ internal static class RecordLogsCommand
         for (var step = 0; step < Steps; step++)
         {
             if (VersionAt(step, seed, newest) is var version && version > state.Version)
-                Append(new TaskCommand { Raise = new RaiseVersion { Version = (uint)version } }.ToByteArray());
+                Append(TaskCommands.EncodeRaise(version));
             var command = step < RichCommands.Beginning.Length
                 ? TaskCommand.Parser.ParseFrom(RichCommands.Beginning[step])
                 : source.Next() ?? new TaskCommand();
-            if (seed > Seeds / 2 && state.Version.Has(Rule.TimesInOrder))
+            if (seed > Seeds / 2)
                 command = RandomOrder.Enrich(command, state, random);
-            ReleasedFields.Of(state.Version).RemoveUnknown(command);
-            if (command.KindCase != TaskCommand.KindOneofCase.None && state.Version.Knows(command.ToByteArray()))
+            if (state.Version == ClusterVersions.Floor)
+                ReleasedFields.OfFloor.RemoveUnknown(command);
+            if (command.KindCase != TaskCommand.KindOneofCase.None)
                 Append(command.ToByteArray());
         }
 

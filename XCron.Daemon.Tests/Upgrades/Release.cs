@@ -10,10 +10,11 @@ namespace XCron.Daemon.Tests.Upgrades;
 /// <param name="Program">What starts its server.</param>
 internal sealed partial record Release(string Name, ClusterVersion Version, string[] Program)
 {
-    /// <summary>Skips the test unless a variable names that server, such as XCRON_TEST_SERVER_010 for 0.10.</summary>
-    public static async Task<Release> NamedAsync(string name)
+    /// <summary>The only release that works beside this one. Skips the test unless a variable names its server.
+    /// </summary>
+    public static async Task<Release> PreviousAsync()
     {
-        var variable = $"XCRON_TEST_SERVER_{name.Replace(".", "", StringComparison.Ordinal)}";
+        var (name, variable) = ("0.10", "XCRON_TEST_SERVER_010");
         var server = Environment.GetEnvironmentVariable(variable);
         if (string.IsNullOrEmpty(server))
             Assert.Ignore($"needs a server of xcron {name} in {variable}; .ci/released-server builds one");

@@ -2,7 +2,6 @@ using System.Collections;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -12,38 +11,16 @@ namespace XCron.Daemon.Tests.Upgrades;
 /// <summary>What a release knows of tasks.proto, from the messages that it recorded.</summary>
 internal sealed class ReleasedFields(string recording, int counters)
 {
-    private static readonly ReleasedFields V02 = new("0.2.0-9b1b0a4", counters: 13);
-    private static readonly ReleasedFields V03 = new("0.3.0-11f92c8", counters: 14);
-    private static readonly ReleasedFields V04 = new("0.4.0", counters: 14);
-    private static readonly ReleasedFields V05 = new("0.5.0", counters: 14);
-    private static readonly ReleasedFields V06 = new("0.6.0", counters: 14);
-    private static readonly ReleasedFields V07 = new("0.7.0", counters: 14);
-    private static readonly ReleasedFields V08 = new("0.8.0", counters: 14);
-    private static readonly ReleasedFields V09 = new("0.9.0", counters: 14);
-
     // Each message was recorded with every field set, and each enum with its last value.
     private readonly ILookup<string, JsonObject> _recorded = File
         .ReadLines(Path.Combine(RecordCommand.Folder, $"messages-{recording}.txt"))
         .Select(static line => line.Split(' ', 3))
         .ToLookup(static parts => parts[0], static parts => JsonNode.Parse(parts[2])!.AsObject());
 
-    public static ReleasedFields Of(ClusterVersion version) => version switch
-    {
-        ClusterVersion.V02 => V02,
-        ClusterVersion.V03 => V03,
-        ClusterVersion.V04 => V04,
-        ClusterVersion.V05 => V05,
-        ClusterVersion.V06 => V06,
-        ClusterVersion.V07 => V07,
-        ClusterVersion.V08 => V08,
-        ClusterVersion.V09 => V09,
-        _ => throw new ArgumentOutOfRangeException(nameof(version), version, "This version is not released."),
-    };
+    /// <summary>What the previous release knows.</summary>
+    public static ReleasedFields OfFloor { get; } = new("0.9.0", counters: 14);
 
     public bool Has(FieldDescriptor field) => ValueOf(field) is not null;
-
-    public bool Has(FieldDescriptor field, int enumValue) => ValueOf(field) is { } last
-        && enumValue <= field.EnumType.FindValueByName(last.GetValue<string>()).Number;
 
     /// <summary>The names of everything in a snapshot that the release would stop at.</summary>
     public List<string> UnknownIn(ReadOnlySpan<byte> snapshot)

@@ -1,13 +1,11 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Upgrades;
 
 /// <summary>A create in one of the forms that today's code takes.</summary>
 /// <param name="Name">The name of the task.</param>
-/// <param name="Since">The first cluster version with which it can be stored.</param>
 /// <param name="Fields">The part of its JSON that differs from a plain task.</param>
-internal sealed record TaskSample(string Name, ClusterVersion Since, string Fields)
+internal sealed record TaskSample(string Name, string Fields)
 {
     /// <summary>A paused task, so that it is never due. Its callback has the name as its path under this URL.</summary>
     public string Create(string url)
@@ -25,13 +23,12 @@ internal sealed record TaskSample(string Name, ClusterVersion Since, string Fiel
     public override string ToString() => Fields;
 }
 
-/// <summary>Forms on both sides of what each release can read. WayBack asks the releases whether this is right.
-/// </summary>
+/// <summary>Many forms of tasks. WayBack checks that the previous release can use each of them.</summary>
 internal static class TaskSamples
 {
     private const string Zone = "Asia/Shanghai";
 
-    private static readonly string[] Of02 =
+    private static readonly string[] Forms =
     [
         .. Once(
             "9999999999", "9.1E9", "+30m", "+1d2h3m4s", "+0090m", "2130-12-24T08:00Z", "2130-12-24T08:00:00+08:00",
@@ -48,10 +45,6 @@ internal static class TaskSamples
         """ "callback":{"method":"put","timeout":"30m","headers":{"X-N":7,"x-a":"\t\"\\"}} """,
         """ "callback":{"method":"get"} """,
         """ "callback":{"body":{"é":["\u007f\u2028😀",1.0,1e400,null]}} """,
-    ];
-
-    private static readonly string[] Of03 =
-    [
         .. Once(
             "PT30M", "+PT30M", "P1W", "30m", "+1w", "+1.5h", "+9000000ms", " +30m", "9999999998.5", "09999999999",
             "9999999999 ", "2130-12-24 08:00:00Z", "2130-12-24t08:00z", "2130-12-24T8:00Z", "2130-12-24T08:00+08",
@@ -68,10 +61,7 @@ internal static class TaskSamples
         """ "title":"月末结算" """,
         """ "keep_runs":11 """,
         """ "async":{"timeout":60} """,
-    ];
-
-    private static readonly string[] Of05 =
-    [
+        """ "callback":{"ok_status":[302]} """,
         .. Periodic("@manual", $"TZ={Zone} @Manual", "30 9 1 1 *; 0 15 1 1 *", "@yearly ; @monthly"),
         """ "callback":{"expect":"OK"} """,
         """ "async":{"timeout":60,"must_report":true} """,
@@ -79,12 +69,7 @@ internal static class TaskSamples
     ];
 
     public static IReadOnlyList<TaskSample> All { get; } =
-    [
-        .. Of02.Concat(Of03).Select(static (fields, index) =>
-            new TaskSample($"sample-{index}", index < Of02.Length ? ClusterVersion.V02 : ClusterVersion.V03, fields)),
-        new("sample-of-04", ClusterVersion.V04, """ "callback":{"ok_status":[302]} """),
-        .. Of05.Select(static (fields, index) => new TaskSample($"sample-of-05-{index}", ClusterVersion.V05, fields)),
-    ];
+        [.. Forms.Select(static (fields, index) => new TaskSample($"sample-{index}", fields))];
 
     private static IEnumerable<string> Once(params string[] formats) =>
         formats.Select(static format => $$""" "type":2,"format":"{{format}}" """);

@@ -11,10 +11,7 @@ namespace XCron.Daemon.Tests.Upgrades;
 internal static class UpgradeCommand
 {
     public const string Usage =
-        "upgrade SERVER        upgrades three nodes under load from this xcron_server of 0.2 or later, and goes back";
-
-    /// <summary>0.2 does not know the last day of the month.</summary>
-    private const string NewCreate = """{"type":1,"format":"0 12 L * *","callback":{"url":"http://127.0.0.1:9/"}}""";
+        "upgrade SERVER        upgrades three nodes under load from the previous release's xcron_server, and back";
 
     private const int Clients = 4;
 
@@ -34,7 +31,7 @@ internal static class UpgradeCommand
         await daemons.StartThreeAsync(
             static _ => UpgradeSteps.SmallLog, (daemon, _) => daemon.Program = old.Program);
         await daemons[0].WaitForVersionAsync(old.Version);
-        await using var orders = old.Version.Has(Rule.RetryWindows) ? await WaitingOrders.BeginAsync(daemons[0]) : null;
+        await using var orders = await WaitingOrders.BeginAsync(daemons[0]);
         using var end = new CancellationTokenSource();
         var creating = Task.WhenAll(
             Enumerable.Range(0, Clients).Select(client => CreateAsync(daemons, client, receiver.Url, end.Token)));
@@ -46,7 +43,7 @@ internal static class UpgradeCommand
         await receiver.WaitForAsync(ids.Length, Limit);
         Assert.That(receiver.Callbacks.Select(static callback => callback.TaskId).Order(), Is.EqualTo(ids));
         Console.WriteLine($"{ids.Length} tasks were created meanwhile, and each was called once");
-        await (orders?.FinishAsync(daemons[0]) ?? Task.CompletedTask);
+        await orders.FinishAsync(daemons[0]);
         if (old.Version < ClusterVersions.Newest)
             await RefuseOldNodesAsync(daemons, old);
     }
@@ -70,11 +67,7 @@ internal static class UpgradeCommand
 
         await first.RestartAsync(DaemonProcess.ThisVersion);
         foreach (var daemon in daemons.All)
-        {
-            var answer = await daemon.PostAsync("/xcron/createTask", NewCreate);
-            Assert.That(answer.GetProperty("code").GetInt32(), Is.Zero, $"{answer}");
             await daemon.WaitForVersionAsync(ClusterVersions.Newest);
-        }
 
         Console.WriteLine($"all nodes are upgraded, and each has the cluster version {ClusterVersions.Newest.Name()}");
     }
@@ -107,23 +100,10 @@ internal static class UpgradeCommand
         }
 
         // On a loaded machine, a node may take longer to answer than the other one waits.
-        var said = "";
         await Eventually.HoldsAsync(
-            async () =>
-            {
-                said = old.Version == ClusterVersion.V02 ? await RefusalAsync(daemon) : daemon.Output;
-                return said.Contains(obstacle, StringComparison.Ordinal);
-            },
-            () => said);
+            () => Task.FromResult(daemon.Output.Contains(obstacle, StringComparison.Ordinal)), () => daemon.Output);
         Assert.That(await daemon.VersionAsync(), Is.EqualTo(old.Version.Name()));
         Console.WriteLine($"{when}: the cluster version stays {old.Version.Name()}, because {obstacle}");
-    }
-
-    private static async Task<string> RefusalAsync(DaemonProcess daemon)
-    {
-        var answer = await daemon.PostAsync("/xcron/createTask", NewCreate);
-        Assert.That(answer.GetProperty("code").GetInt32(), Is.AnyOf(1040, 1050), $"{answer}");
-        return $"{answer}";
     }
 
     /// <summary>Up to fifty a second, on any node that answers. A repeat under its name makes no second one.</summary>

@@ -40,11 +40,8 @@ internal static class UpgradeSteps
         return await client.GetStringAsync(new Uri($"{daemon.HttpAddress}/xcron/{call}"));
     }
 
-    /// <summary>The cluster version. 0.2 does not show it, and runs with no other than its own.</summary>
     public static async Task<string?> VersionAsync(this DaemonProcess daemon) =>
-        (await daemon.GetAsync("/xcron/cluster")).GetProperty("data").TryGetProperty("cluster_version", out var version)
-            ? version.GetString()
-            : ClusterVersion.V02.Name();
+        (await daemon.GetAsync("/xcron/cluster")).GetProperty("data").GetProperty("cluster_version").GetString();
 
     public static Task WaitForVersionAsync(this DaemonProcess daemon, ClusterVersion version) => Eventually.HoldsAsync(
         async () => await daemon.VersionAsync() == version.Name(),

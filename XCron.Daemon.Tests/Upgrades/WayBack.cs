@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.State;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;
@@ -13,8 +12,6 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
     /// <summary>With one callback at a time for a service, a run that is claimed can wait unsent.</summary>
     private static readonly string[] Options =
         [.. UpgradeSteps.SmallLog, "--callback.max_per_host", "1", "--drain_timeout", "1"];
-
-    private readonly TaskSample[] _stored = [.. TaskSamples.All.Where(sample => sample.Since <= old.Version)];
 
     private DaemonProcess Upgraded => daemons[0];
 
@@ -37,11 +34,10 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
     private async Task CheckAsync(MixedWork work, CallbackReceiver idle)
     {
         var empty = await StartEmptyAsync();
-        await CreateSamplesAsync(empty);
+        await CreateSamplesAsync();
         await work.LeaveRunsOpenAsync();
         await Upgraded.WriteSnapshotAsync();
-        if (old.Version >= ClusterVersion.V03)
-            await work.RunChainsAndJobsAsync(idle);
+        await work.RunChainsAndJobsAsync(idle);
         await using var service = await CallbackReceiver.StartAsync();
         await LeaveDebtsAsync(new LastingWork(Upgraded, service), empty);
 
@@ -49,8 +45,7 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
         await ImportAsync(empty, export);
         Assert.That(SamplesIn(await empty.SaveAsync("export")), Is.EqualTo(SamplesIn(export)));
         await empty.KillAsync();
-        if (old.Version >= ClusterVersion.V03)
-            await RestoreAsync(await SaveFromAllAsync("backup"));
+        await RestoreAsync(await SaveFromAllAsync("backup"));
 
         await GoBackAsync(export);
         await UseSamplesAsync();
@@ -71,31 +66,19 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
 
     private Task<DaemonProcess> StartEmptyAsync() => daemons.StartOneAsync([], daemon => daemon.Program = old.Program);
 
-    /// <summary>What the release cannot read gets 1040, and nothing else does.</summary>
-    private async Task CreateSamplesAsync(DaemonProcess empty)
+    private async Task CreateSamplesAsync()
     {
-        foreach (var sample in _stored)
+        foreach (var sample in TaskSamples.All)
         {
             var first = await Upgraded.CallAsync("createTask", sample.Create(receiver.Url));
             var repeated = await Upgraded.CallAsync("createTask", sample.Create(receiver.Url));
             Assert.That($"{repeated.GetProperty("task_id")}", Is.EqualTo($"{first.GetProperty("task_id")}"));
-        }
-
-        foreach (var sample in TaskSamples.All.Except(_stored))
-        {
-            var answer = await Upgraded.PostAsync("/xcron/createTask", sample.Create(receiver.Url));
-            Assert.That(answer.GetProperty("code").GetInt32(), Is.EqualTo(1040), $"{sample}: {answer}");
-            answer = await empty.PostAsync("/xcron/createTask", sample.Create(receiver.Url));
-            Assert.That(answer.GetProperty("code").GetInt32(), Is.Not.Zero, $"{old} takes {sample}");
         }
     }
 
     /// <summary>The release must read these states both from a snapshot and from the log after it.</summary>
     private async Task LeaveDebtsAsync(LastingWork work, DaemonProcess empty)
     {
-        if (old.Version < ClusterVersion.V04)
-            return;
-
         await LeaveAsync("in-snapshot");
         await Upgraded.WriteSnapshotAsync();
         await LeaveAsync("in-log");
@@ -103,14 +86,10 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
         async Task LeaveAsync(string place)
         {
             await work.OweAsync($"owes-{place}");
-            if (old.Version < ClusterVersion.V05)
-                return;
             await work.SettleAsync($"settles-{place}");
             await work.FallBehindAsync($"behind-{place}");
-            if (old.Version >= ClusterVersion.V06)
-                await work.BackfillAsync($"past-{place}");
-            if (old.Version >= ClusterVersion.V07)
-                await work.RetryAsync($"order-{place}");
+            await work.BackfillAsync($"past-{place}");
+            await work.RetryAsync($"order-{place}");
 
             // An export has no calendars.
             await empty.CallAsync("setCalendar", LastingWork.CalendarOf($"settles-{place}"));
@@ -158,7 +137,7 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
     /// <summary>The release shows, changes and sends each task.</summary>
     private async Task UseSamplesAsync()
     {
-        foreach (var sample in _stored)
+        foreach (var sample in TaskSamples.All)
         {
             await Upgraded.CallAsync("updateTask", $$"""{"name":"{{sample.Name}}","deadline":600}""");
             await Upgraded.CallAsync("runTask", $$"""{"name":"{{sample.Name}}"}""");
@@ -166,7 +145,8 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
             Assert.That(task.GetProperty("deadline").GetInt32(), Is.EqualTo(600));
         }
 
-        var unsent = _stored.Where(sample => receiver.Callbacks.All(callback => callback.Path != $"/{sample.Name}"));
+        var unsent = TaskSamples.All
+            .Where(sample => receiver.Callbacks.All(callback => callback.Path != $"/{sample.Name}"));
         await Eventually.HoldsAsync(
             () => Task.FromResult(!unsent.Any()), () => $"these were not called:\n{string.Join('\n', unsent)}");
     }
@@ -175,11 +155,12 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
         file.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonNode.Parse(line)!);
 
     /// <summary>The samples have no runs yet, so their lines stay the same.</summary>
-    private string[] SamplesIn(string file)
+    private static string[] SamplesIn(string file)
     {
-        var lines = LinesOf(file).Where(line => _stored.Any(sample => sample.Name == (string?)line["task"]?["name"]));
+        var lines = LinesOf(file)
+            .Where(line => TaskSamples.All.Any(sample => sample.Name == (string?)line["task"]?["name"]));
         string[] samples = [.. lines.Select(Comparable).Order(StringComparer.Ordinal)];
-        Assert.That(samples, Has.Length.EqualTo(_stored.Length));
+        Assert.That(samples, Has.Length.EqualTo(TaskSamples.All.Count));
         return samples;
     }
 

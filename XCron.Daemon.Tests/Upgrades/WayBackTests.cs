@@ -9,34 +9,19 @@ namespace XCron.Daemon.Tests.Upgrades;
 [NonParallelizable]
 internal sealed class WayBackTests
 {
-    [TestCase("0.2")]
-    [TestCase("0.3")]
-    [TestCase("0.4")]
-    [TestCase("0.5")]
-    [TestCase("0.6")]
-    [TestCase("0.7")]
-    [TestCase("0.8")]
-    [TestCase("0.9")]
-    [TestCase("0.10")]
-    public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(string release) =>
-        await WayBack.CheckAsync(await Release.NamedAsync(release));
+    [Test]
+    public async Task The_previous_release_can_use_all_that_a_new_node_wrote_before_the_switch() =>
+        await WayBack.CheckAsync(await Release.PreviousAsync());
 
     /// <summary>Without a newer cluster version there is no switch, so the way back stays open.</summary>
-    [TestCase("0.9")]
-    [TestCase("0.10")]
-    public async Task All_nodes_can_go_back_to_a_release_that_has_the_newest_cluster_version(string release) =>
-        await WayBack.CheckAsync(await Release.NamedAsync(release), upgradedNodes: 3);
+    [Test]
+    public async Task All_nodes_can_go_back_to_a_release_that_has_the_newest_cluster_version() =>
+        await WayBack.CheckAsync(await Release.PreviousAsync(), upgradedNodes: 3);
 
-    [TestCase("0.4")]
-    [TestCase("0.5")]
-    [TestCase("0.6")]
-    [TestCase("0.7")]
-    [TestCase("0.8")]
-    [TestCase("0.9")]
-    [TestCase("0.10")]
-    public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other(string release)
+    [Test]
+    public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other()
     {
-        var old = await Release.NamedAsync(release);
+        var old = await Release.PreviousAsync();
         await using var daemons = new DaemonGroup();
         await daemons.StartThreeAsync(
             prepare: (daemon, place) => daemon.Program = place == 1 ? old.Program : DaemonProcess.ThisVersion);

@@ -13,18 +13,6 @@ internal static class BackupLines
     /// <summary>Raise this when a release writes something that the release before it cannot read.</summary>
     public const int Version = 5;
 
-    /// <summary>A cluster writes this version until all its nodes have 0.7.</summary>
-    public const int VersionOf06 = 4;
-
-    /// <summary>A cluster writes this version until all its nodes have 0.6.</summary>
-    public const int VersionOf05 = 3;
-
-    /// <summary>A cluster writes this version until all its nodes have 0.5.</summary>
-    public const int VersionOf04 = 2;
-
-    /// <summary>A cluster writes this version until all its nodes have 0.4.</summary>
-    public const int VersionOf03 = 1;
-
     public const string FirstKey = "format";
     public const string LastKey = "end";
 

@@ -18,7 +18,7 @@ internal sealed record ClusterResponse
     [Description("The id of the node that sent this response.")]
     public required string Self { get; init; }
 
-    [Description("The release whose calls and options the cluster accepts, such as 0.3.")]
+    [Description("The release whose calls and options the cluster accepts, such as 0.9.")]
     public required string ClusterVersion { get; init; }
 
     [Description("All nodes.")]

@@ -192,7 +192,6 @@ internal static class NextActions
     public const string ContinueBackfill = "continue_backfill";
     public const string Rewind = "rewind";
     public const string Restore = "restore";
-    public const string Upgrade = "upgrade";
     public const string FixNode = "fix_node";
     public const string Configure = "configure";
     public const string FreeSpace = "free_space";

@@ -274,7 +274,8 @@ internal sealed class ClusterView(
             CanLose = FailureTolerance.Of(
                 members.Count(static member => member.IsVoter),
                 [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
-                isBroken: (caller, called) => caller != called && !IsKnownToWork(LatestOf(caller, answers), called)),
+                isBroken: (caller, called) =>
+                    caller != called && !ReportsWorkingLink(LatestOf(caller, answers), called)),
         };
     }
 
@@ -288,10 +289,6 @@ internal sealed class ClusterView(
     /// <summary>The member's answer among these, or else a recent one, so that one lost call changes nothing.</summary>
     private PeerAnswer? LatestOf(NodeId id, Dictionary<NodeId, PeerAnswer> answers) =>
         answers.GetValueOrDefault(id) ?? poll.RecentAnswerOf(id);
-
-    /// <summary>A node before 0.5 reports no links. If it answers, its calls are taken to work.</summary>
-    private static bool IsKnownToWork(PeerAnswer? caller, NodeId called) =>
-        caller is { Reply.Condition: null } || ReportsWorkingLink(caller, called);
 
     private static bool ReportsWorkingLink(PeerAnswer? caller, NodeId called) => LinkErrorOf(caller, called) is "";
 
@@ -362,7 +359,7 @@ internal sealed class ClusterView(
         };
     }
 
-    /// <param name="condition">What the member has reported. Null if it has not answered, or is older than 0.5.</param>
+    /// <param name="condition">What the member has reported. Null if it has not answered.</param>
     private string? WhyNotReady(NodeId member, NodeCondition? condition, bool isUp)
     {
         if (condition is not null)

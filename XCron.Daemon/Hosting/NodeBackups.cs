@@ -41,10 +41,10 @@ internal sealed class NodeBackups
 
     public LossWatch Loss { get; }
 
-    public Task[] Start(TimeSpan interval, CancellationToken stopping) =>
+    public Func<Task>[] Loops(TimeSpan interval, CancellationToken stopping) =>
     [
-        Loop.RunAsync(interval, stopping),
-        new TurnGuard("Looking for lost data", _time, _logger)
+        () => Loop.RunAsync(interval, stopping),
+        () => new TurnGuard("Looking for lost data", _time, _logger)
             .RepeatAsync(() => Loss.TurnAsync(stopping), interval, stopping),
     ];
 

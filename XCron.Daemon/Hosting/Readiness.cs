@@ -77,6 +77,8 @@ internal sealed class Readiness(
             return "the disk is full, or there is no file descriptor left, so other nodes send the callbacks";
         if (node.WhyNotReady is { } why)
             return why;
+        if (version.FloorObstacle is { } obstacle)
+            return $"this node waits for the upgrade of the others: {obstacle}";
         if (!lease.MaySend)
             return "the log reaches this node late or not at all, so it may not send callbacks";
         if (liveness.IsClockSuspect)

@@ -3,7 +3,6 @@ using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -52,8 +51,7 @@ internal sealed class RecoveryNotes(string directory)
                 var command = TaskCommand.Parser.ParseFrom(await File.ReadAllBytesAsync(path, stopping));
                 if (command is not { Node.Action: ChangeAction.Recover, Author: not null })
                     throw new IOException("it is not a note of recover");
-                while (!state.Tasks.Version.Has(Rule.RecordedRecoveries)
-                    || await state.Replica.ProposeAsync(command.ToByteArray()) is not ProposeOutcome.Applied)
+                while (await state.Replica.ProposeAsync(command.ToByteArray()) is not ProposeOutcome.Applied)
                     await Task.Delay(Interval, state.Time, stopping);
                 File.Delete(path);
             }

@@ -83,7 +83,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _writes = new WriteWatch(_raft, _raft, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
-        _replica = new VersionGuard(_writes, _state, _version.RaiseAsync);
+        _replica = new VersionGuard(_writes, _state);
         _trust = new AddressTrust(options.TrustedNetworks, _time) { IsPeerPortLocked = options.IsPeerPortLocked };
         _missingKeys = new MissingKeys(_time);
         _arrivals = new ArrivalJournal(_raft, _state, _time, AuditLogger);
@@ -257,47 +257,31 @@ internal sealed class Scheduler : IAsyncDisposable
     {
         var lost = new LostSenders(_raft, _state, _liveness, _around.Dialer, _around.Peer, _time);
         _firing.Claims.MayStillCall = lost.MayStillCall;
+
+        // These have nothing to do until the lease has given this process a session.
         _firing.StartLoops();
 
         // A single node need not let its clients wait for the first poll.
         if (_raft.IsAlone)
             ApiParts.Keyless.Compared(_missingKeys.MustShut([]));
-        var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
-        var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.PollInterval, _time);
-        var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
-        var pauses = new PauseEnd(ApiParts.State, ApiParts.Settings, MayEndPauses);
-        var condition = new OwnerCondition(_raft, _state, _firing, _steadyTime, _liveness, _handover);
         Task[] loops =
         [
-            _lease.RunAsync(condition, stopping),
-            _liveness.RunAsync(stopping),
-            checks.RunAsync(stopping),
             _version.RunAsync(stopping),
-            _arrivals.RunAsync(stopping),
-            lost.RunAsync(stopping),
-            _memory.RunAsync(sweep, OtherMemoryLimits, _around.PollInterval, stopping),
-            _alerts.RunAsync(_around.PollInterval, stopping),
-            new TurnGuard("Asking the other nodes", _time, _logger)
-                .RepeatAsync(() => PollAsync(stopping), _around.PollInterval, stopping),
-            Api.Reports.RunAsync(stopping),
-            new TurnGuard("Watching the writes", _time, _logger)
-                .RepeatAsync(_writes.TurnAsync, _around.PollInterval, stopping),
-            new TurnGuard("Reporting outages", _time, _logger)
-                .RepeatAsync(_outages.TurnAsync, _around.PollInterval, stopping),
-            new TurnGuard("Watching the services", _time, _logger)
-                .RepeatAsync(() => _runs.Services.TurnAsync(Readiness.IsUpToDate), _around.PollInterval, stopping),
-            new TurnGuard("Forecasting backlogs", _time, _logger).RepeatAsync(
-                () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))), _around.PollInterval,
-                stopping),
-            new TurnGuard("Ending pauses", _time, _logger)
-                .RepeatAsync(pauses.TurnAsync, _around.PollInterval, stopping),
+            Repeat("Asking the other nodes", () => PollAsync(stopping), stopping),
             .. _history?.Start(stopping) ?? [],
-            .. _backups?.Start(_around.PollInterval, stopping) ?? [],
+            .. LoopsFromFloor(lost, stopping).Select(loop => RunFromFloorAsync(loop, stopping)),
         ];
 
         // Without a stage, the node is neither starting nor stopping.
         Readiness.Stage = null;
         return loops;
+    }
+
+    /// <summary>Runs a loop that writes to the log, once the cluster version has reached the floor.</summary>
+    public async Task RunFromFloorAsync(Func<Task> loop, CancellationToken stopping)
+    {
+        await _version.AtFloor.WaitAsync(stopping);
+        await loop();
     }
 
     /// <summary>
@@ -349,8 +333,41 @@ internal sealed class Scheduler : IAsyncDisposable
         await (_history?.Writer.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
+    private Func<Task>[] LoopsFromFloor(LostSenders lost, CancellationToken stopping)
+    {
+        var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
+        var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.PollInterval, _time);
+        var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
+        var pauses = new PauseEnd(ApiParts.State, ApiParts.Settings, MayEndPauses);
+        var condition = new OwnerCondition(_raft, _state, _firing, _steadyTime, _liveness, _handover);
+        return
+        [
+            () => _lease.RunAsync(condition, stopping),
+            () => _liveness.RunAsync(stopping),
+            () => checks.RunAsync(stopping),
+            () => _arrivals.RunAsync(stopping),
+            () => lost.RunAsync(stopping),
+            () => _memory.RunAsync(sweep, OtherMemoryLimits, _around.PollInterval, stopping),
+            () => _alerts.RunAsync(_around.PollInterval, stopping),
+            () => Api.Reports.RunAsync(stopping),
+            () => Repeat("Watching the writes", _writes.TurnAsync, stopping),
+            () => Repeat("Reporting outages", _outages.TurnAsync, stopping),
+            () => Repeat("Watching the services", () => _runs.Services.TurnAsync(Readiness.IsUpToDate), stopping),
+            () => Repeat(
+                "Forecasting backlogs", () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))),
+                stopping),
+            () => Repeat("Ending pauses", pauses.TurnAsync, stopping),
+            .. _backups?.Loops(_around.PollInterval, stopping) ?? [],
+        ];
+    }
+
+    private Task Repeat(string what, Func<Task> turn, CancellationToken stopping) =>
+        new TurnGuard(what, _time, _logger).RepeatAsync(turn, _around.PollInterval, stopping);
+
     private void Connect()
     {
+        _state.Observe(_version);
+
         // The gap of an outage is noted first. As soon as the lease is renewed, the alerts look for late runs.
         _state.Observe(_outages);
         _state.Observe(_lease);
@@ -385,6 +402,9 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private IEnumerable<TaskMemory.Limit> OtherMemoryLimits() => _liveness.Others.Select(static other =>
         new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address));
+
+    /// <summary>Ends in the context of this process, which the simulation needs for a wait with a timeout.</summary>
+    private async Task ReachFloorAsync() => await _version.AtFloor;
 
     private async Task SettleAsync()
     {
@@ -470,6 +490,8 @@ internal sealed class Scheduler : IAsyncDisposable
                 HasData = () => HasRaftStarted,
                 RequestTimeout = options.Get(Settings.RequestTimeout),
             },
+            AtFloor = ReachFloorAsync(),
+            FloorObstacle = () => _version.FloorObstacle,
             TimeSettled = SettleAsync(),
             TimeDoubt = new TimeDoubt(_steadyTime, _time),
 

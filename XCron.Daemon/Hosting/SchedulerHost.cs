@@ -114,18 +114,19 @@ internal sealed class SchedulerHost : IAsyncDisposable
         Scheduler.Firing.StartTiming();
         var access = Scheduler.ApiParts.State;
         var zones = new ZoneUpdates(Scheduler.State, access.Replica, access.Time, _logger);
+        var notes = new RecoveryNotes(_options.RaftDir);
         var memory = new RestingMemory(new RestingMemory.OwnHeap(), () => Scheduler.Firing.Timing.DueSoonCount > 0);
         _loops =
         [
             .. Scheduler.Start(_stopping.Token),
+            Scheduler.RunFromFloorAsync(() => zones.RunAsync(_stopping.Token), _stopping.Token),
+            Scheduler.RunFromFloorAsync(() => notes.RecordAsync(access, _logger, _stopping.Token), _stopping.Token),
             _raft.WatchAsync(_stopping.Token),
             _roots.RunAsync(_stopping.Token),
-            zones.RunAsync(_stopping.Token),
             new TurnGuard("Reading the keys of the issuer", access.Time, _logger)
                 .RepeatAsync(RefreshIssuerAsync, SampleInterval, _stopping.Token),
             new TurnGuard("Giving memory back", access.Time, _logger)
                 .RepeatAsync(memory.TurnAsync, RestingMemory.Interval, _stopping.Token),
-            new RecoveryNotes(_options.RaftDir).RecordAsync(access, _logger, _stopping.Token),
             Scheduler.Readiness.ReportAsync(_logger, _stopping.Token),
         ];
     }

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Grpc.Core;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
@@ -86,10 +85,7 @@ internal sealed class TestCalls(
         }
         catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)
         {
-            var error = failure.InnerException is RpcException { StatusCode: StatusCode.Unimplemented }
-                ? "that node is older than xcron 0.5, and has sent nothing"
-                : "that node has not answered";
-            return TestOf(new CallbackAnswer { IsOk = false, Error = error }, started);
+            return TestOf(new CallbackAnswer { IsOk = false, Error = "that node has not answered" }, started);
         }
     }
 

@@ -93,27 +93,6 @@ internal static partial class ScheduleParser
         return !TakeZonePrefix(ref rest).IsEmpty;
     }
 
-    /// <summary>
-    /// Returns whether xcron 0.2 cannot read a valid format as a schedule. The format of a one-time task, such as a
-    /// date, is no schedule, so the result for it is true.
-    /// </summary>
-    public static bool HasNewSyntax(string format)
-    {
-        var rest = format.AsSpan().Trim(Spaces);
-        TakeZonePrefix(ref rest);
-        if (rest is ['@', ..])
-        {
-            var macro = TakeWord(ref rest).ToString().ToLowerInvariant();
-
-            // 0.2 had no intervals in days or weeks, such as "@every 2d".
-            return macro == "@every" ? rest.ContainsAny('d', 'w') : FieldsOfMacro(macro) is null;
-        }
-
-        var words = WordsOf(rest);
-        return WrapperOf(rest) is not null
-            || CrontabLine.Read(words, Dialect.Cron, out _) is null or { HasNewSyntax: true };
-    }
-
     /// <summary>Returns whether the due times depend on the start, so that tasks cannot share the schedule.</summary>
     public static bool CountsFromStart(string expression) =>
         expression.Contains("@every", StringComparison.OrdinalIgnoreCase)

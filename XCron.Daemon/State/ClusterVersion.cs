@@ -3,9 +3,8 @@ using System.Diagnostics;
 namespace XCron.Daemon.State;
 
 /// <summary>
-/// The release whose commands and rules the cluster uses. A log entry raises it when every member knows the next one,
-/// and it never falls. So each entry is applied by the same rules on every node and in every replay. The numbers are
-/// stored, and sent to other nodes.
+/// The release whose commands and rules the cluster uses. A log entry raises it, and it never falls. So each entry is
+/// applied by the same rules on every node and in every replay. The numbers are stored, and sent to other nodes.
 /// </summary>
 internal enum ClusterVersion
 {
@@ -39,14 +38,12 @@ internal static class ClusterVersions
     /// <summary>The version that this build knows.</summary>
     public const ClusterVersion Newest = ClusterVersion.V09;
 
-    /// <summary>Every log begins with the oldest version. A new cluster leaves it when all members are there.</summary>
-    public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
+    /// <summary>
+    /// The version of the previous release. Below it, a node only replays the log and raises the version.
+    /// </summary>
+    public const ClusterVersion Floor = ClusterVersion.V09;
 
     public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
-
-    /// <summary>This version, or the first one with the rule if that is later.</summary>
-    public static ClusterVersion AtLeast(this ClusterVersion version, Rule rule) =>
-        version.Has(rule) ? version : rule.Since;
 
     /// <summary>The number of the release, such as "0.3".</summary>
     public static string Name(this ClusterVersion version) => version switch

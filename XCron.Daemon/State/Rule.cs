@@ -1,9 +1,9 @@
 namespace XCron.Daemon.State;
 
 /// <summary>
-/// Every rule that a release has added or changed. Code asks <c>version.Has(Rule.X)</c>, and each comment here says
-/// what holds from that version on. Until the cluster has the version, nodes propose and apply commands in the former
-/// way, because older members do so too. Old log entries replay in the former way for ever.
+/// The rules that a release has added or changed. Code asks <c>version.Has(Rule.X)</c>, and each comment here says what
+/// holds from that version on. Old log entries replay in the former way for ever. Nothing is proposed below
+/// <see cref="ClusterVersions.Floor"/>, so only the state asks for the rules up to it.
 /// <para>
 /// Names such as <c>in_order</c> are fields or calls of the API. An incident is a problem about which alerts are sent.
 /// The journal records who has changed what. The log of failures is the cluster's list of failed runs.
@@ -12,17 +12,6 @@ namespace XCron.Daemon.State;
 /// <param name="Since">The first cluster version with this rule.</param>
 internal readonly record struct Rule(ClusterVersion Since)
 {
-    /// <summary>
-    /// One log entry can hold several changes: <c>apply</c>, <c>changeTasks</c> and <c>if_exists</c>.
-    /// </summary>
-    public static Rule Batches => new(ClusterVersion.V03);
-
-    /// <summary>Times and expressions can have forms that 0.2 cannot read.</summary>
-    public static Rule MoreFormats => new(ClusterVersion.V03);
-
-    /// <summary>An import carries the whole state of a task. Before, it had no history and no finished tasks.</summary>
-    public static Rule Backups => new(ClusterVersion.V03);
-
     /// <summary>
     /// A run of a periodic task always has its scheduled time as its number. Before, numbers had to rise, so a run for
     /// an earlier time got another number.
@@ -37,9 +26,6 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>Commands have an author, and a pause remembers it.</summary>
     public static Rule Journal => new(ClusterVersion.V04);
-
-    /// <summary>An incident that stays open can send its alert again, as a reminder.</summary>
-    public static Rule Reminders => new(ClusterVersion.V04);
 
     /// <summary>An incident keeps the beginning of the service's response.</summary>
     public static Rule AnswersInIncidents => new(ClusterVersion.V04);
@@ -59,17 +45,11 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>The end of a run reaches followers and alerts even if the history has no room for the run.</summary>
     public static Rule EveryEndIsPassedOn => new(ClusterVersion.V04);
 
-    /// <summary>Claims, resumes and updates say which due times they skip.</summary>
-    public static Rule RowsOfMissedTimes => new(ClusterVersion.V04);
-
     /// <summary>
     /// A run stores that a later due time has come, which ends its retries. Before, this was inferred from the history,
     /// where a manual run looks like a due time.
     /// </summary>
     public static Rule OvertakenRuns => new(ClusterVersion.V04);
-
-    /// <summary>A follower's <c>end_at</c> also skips its runs that have not begun.</summary>
-    public static Rule WaitingRunsExpire => new(ClusterVersion.V04);
 
     /// <summary>A run that has not begun sends the body of the latest update.</summary>
     public static Rule WaitingRunsTakeUpdates => new(ClusterVersion.V04);
@@ -128,9 +108,6 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A run that was sent while a clock was ahead does not settle due times that are still to come.</summary>
     public static Rule LedgersFollowClocks => new(ClusterVersion.V05);
 
-    /// <summary>Owners store since when runs have waited for a busy target.</summary>
-    public static Rule StoredTargetWaits => new(ClusterVersion.V05);
-
     /// <summary>A task stores the latest time of a run that its history has dropped.</summary>
     public static Rule ExactForgetting => new(ClusterVersion.V05);
 
@@ -140,29 +117,11 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule TimesInOrder => new(ClusterVersion.V05);
 
-    /// <summary>Renewals name the services that a node cannot reach, and ownership follows them.</summary>
-    public static Rule Handovers => new(ClusterVersion.V05);
-
     /// <summary>
     /// A full journal drops entries of the author who has the most. Before, it dropped the oldest entries. Also, an
     /// entry that sums up many changes says which names they concern.
     /// </summary>
     public static Rule SharedJournal => new(ClusterVersion.V05);
-
-    /// <summary>Nodes have further kinds of incidents.</summary>
-    public static Rule MoreNodeIncidents => new(ClusterVersion.V05);
-
-    /// <summary>A person can drain a node.</summary>
-    public static Rule DrainedNodes => new(ClusterVersion.V05);
-
-    /// <summary>A failed attempt stores the address that it went to.</summary>
-    public static Rule AddressesOfAttempts => new(ClusterVersion.V05);
-
-    /// <summary>An alert that one node cannot deliver is sent by another.</summary>
-    public static Rule AlertsTakeTurns => new(ClusterVersion.V05);
-
-    /// <summary>A restore can replace a task of the same name, and merges the journal.</summary>
-    public static Rule ReplacingRestores => new(ClusterVersion.V05);
 
     /// <summary>A restore does not bring back a failure that has been repaired since.</summary>
     public static Rule RepairsOutlastRestores => new(ClusterVersion.V05);
@@ -173,14 +132,8 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule ManualTasks => new(ClusterVersion.V05);
 
-    /// <summary>A run by hand can have a body of its own.</summary>
-    public static Rule OwnBodies => new(ClusterVersion.V05);
-
     /// <summary>Runs store their worker and its log, and the latest success its answer.</summary>
     public static Rule RunDetails => new(ClusterVersion.V05);
-
-    /// <summary>An incident can hold any finding of status.</summary>
-    public static Rule FindingsAsIncidents => new(ClusterVersion.V06);
 
     /// <summary>
     /// The cluster stores when it began, and whether a person has dealt with the loss of an earlier cluster, by a
@@ -194,23 +147,11 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule FailuresRepairNothing => new(ClusterVersion.V06);
 
-    /// <summary>A chain can have a backfill, a pause can have an end, and a dismissal can start followers.</summary>
-    public static Rule Backfills => new(ClusterVersion.V06);
-
     /// <summary>With <c>in_order</c>, an open run takes the task's current body when a person retries it.</summary>
     public static Rule RetriesTakeNewBodies => new(ClusterVersion.V06);
 
     /// <summary>A long job that nobody has confirmed expires while a pause holds its next attempt back.</summary>
     public static Rule HeldJobsExpire => new(ClusterVersion.V06);
-
-    /// <summary>
-    /// A batch refuses to change a task's time of day if the task has run since the batch was planned. The new due time
-    /// depends on the day of the last run, so it would be outdated.
-    /// </summary>
-    public static Rule KeptDays => new(ClusterVersion.V06);
-
-    /// <summary>The journal has an entry for each recovery that can lose data.</summary>
-    public static Rule RecordedRecoveries => new(ClusterVersion.V06);
 
     /// <summary>A run that repeats a success has a mark that says so.</summary>
     public static Rule MarkedRepetitions => new(ClusterVersion.V06);
@@ -248,9 +189,6 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>If a task dismisses future times with <c>until</c>, its followers owe these times.</summary>
     public static Rule OwedComingTimes => new(ClusterVersion.V07);
-
-    /// <summary>A restore settles only those losses of data that its backup covers.</summary>
-    public static Rule SeveralLosses => new(ClusterVersion.V07);
 
     /// <summary>
     /// A run by hand of a one-time task gets a high number, taken from the current time. Before, it got the next of 1,
@@ -297,12 +235,6 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// ledger.
     /// </summary>
     public static Rule RestoresEndRuns => new(ClusterVersion.V08);
-
-    /// <summary>
-    /// Every problem of status is an incident. An address for alerts that is limited to the tasks with a prefix has
-    /// incidents of its own.
-    /// </summary>
-    public static Rule AllProblemsAlert => new(ClusterVersion.V08);
 
     /// <summary>
     /// If Monday succeeds for the first time, a follower that has forgotten whether it did Monday owes it. Before, this

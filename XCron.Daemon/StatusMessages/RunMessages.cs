@@ -264,8 +264,6 @@ internal static class RunMessages
                         $"如果不处理，xcron 会一直等到 {giveUpTime.Chinese}。")),
             NextActions.CreateTask =>
                 new("Create or restore that task, or take it out of needs.", "请创建或恢复该任务，或把它从 needs 中去掉。"),
-            NextActions.Upgrade =>
-                new("Finish the upgrade of all nodes. Then you can retry the run.", "请先完成所有节点的升级，然后才能重试。"),
             NextActions.AskOwner => new("Ask the owner of that task.", "请联系该任务的负责人。"),
             NextActions.Inspect => new("Look at what it is waiting for.", "请查看它在等待什么。"),
             _ => Wording.None,

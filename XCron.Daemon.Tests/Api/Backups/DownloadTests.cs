@@ -1,24 +1,22 @@
 using System.Text;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.State;
 using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Api.Backups;
 
 internal sealed class DownloadTests
 {
-    [TestCase(ClusterVersion.V04, false)]
-    [TestCase(ClusterVersion.V05, true)]
-    public async Task A_stale_backup_says_so_with_the_fields_that_its_format_has(ClusterVersion version, bool hasField)
+    [Test]
+    public async Task A_stale_backup_says_so()
     {
-        using var world = new JobWorld(version);
+        using var world = new JobWorld();
         var stale = await world.BackupAsync("backup?consistency=stale");
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(HeaderOf(stale).IsStale);
             Assert.That(HeaderOf(await world.BackupAsync()).IsStale, Is.False);
-            Assert.That(stale.Contains("\"stale\":", StringComparison.Ordinal), Is.EqualTo(hasField));
+            Assert.That(HeaderOf("""{"format":"xcron-backup","version":2,"xcron":"0.4.0 (stale)"}""" + "\n").IsStale);
             Assert.That((await world.PostAsync("import", stale)).Code, Is.Zero);
         }
     }

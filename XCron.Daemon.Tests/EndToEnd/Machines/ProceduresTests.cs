@@ -201,7 +201,7 @@ internal sealed class ProceduresTests : MachinesFixture
     [Test]
     public async Task A_cluster_of_0_10_is_upgraded_node_by_node([Values] bool hasSecret)
     {
-        var old = await Release.NamedAsync("0.10");
+        var old = await Release.PreviousAsync();
         TestMachine[] all = [A, B, C, D];
         string[] secret = hasSecret ? ["--peer.shared_secret", "a long random text"] : [];
         foreach (var machine in all)

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
@@ -28,7 +27,7 @@ internal sealed class AlertTurnsTests
     private readonly List<(ulong Node, Func<Task> TurnAsync)> _loops = [];
     private readonly List<(int Node, int Second)> _sent = [];
     private readonly HashSet<ulong> _members = [1, 2, 3];
-    private MemoryLog _log = new();
+    private readonly MemoryLog _log = new();
     private Func<ulong, CallbackAnswer> _answer = static node => node == 3 ? Ok : Refused;
     private int _second;
 
@@ -105,18 +104,6 @@ internal sealed class AlertTurnsTests
     }
 
     [Test]
-    public async Task Beside_older_members_one_node_tries_and_its_failure_is_a_problem()
-    {
-        _log = new MemoryLog(ClusterVersion.V04);
-        await StartAsync(Chat, Chat, Chat);
-        await PassAsync(30);
-
-        Assert.That(_sent.Select(static sent => sent.Node), Is.EqualTo([1, 1]));
-        Assert.That(Problems, Is.EqualTo([Refused.Error]));
-        Assert.That(_log.Entries.All(static entry => ClusterVersion.V04.Knows(entry.Payload.Span)));
-    }
-
-    [Test]
     public async Task The_heartbeat_comes_from_a_node_that_has_its_url_and_reaches_it()
     {
         var options = new AlertOptions { HeartbeatUrl = "https://watch.test/" };
@@ -146,7 +133,7 @@ internal sealed class AlertTurnsTests
             var self = SessionOf(node);
             _log.Share(self);
             var watch =
-                new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock, logger);
+                new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock);
             var heartbeat = new Heartbeat(
                 options, tasks, replica, self, new SetFigures(), (_, _) => HearAsync(node), _clock, logger);
             _loops.Add((node, watch.TurnAsync));

@@ -230,7 +230,7 @@ internal sealed class DebtAlertTests : IDisposable
     }
 
     private Task ListAddressesAsync(AlertOptions options) => new AddressWatch(
-        _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock, NullLogger.Instance)
+        _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock)
         .TurnAsync();
 
     /// <summary>Each call has a new notifier, as if another node had taken over.</summary>

@@ -21,7 +21,7 @@ internal sealed class FindingDetectorTests
     [Test]
     public async Task A_certificate_that_has_expired_is_news_once_and_no_longer_called_expiring()
     {
-        Start(ClusterVersions.Newest);
+        Start();
         var problem = new Finding
         {
             Kind = FindingKinds.CertificateExpiring, Name = "a:1", Detail = "tls.peer_cert", Until = new(_clock.NowMs),
@@ -36,7 +36,7 @@ internal sealed class FindingDetectorTests
     [TestCase("500 1 15 500", ExpectedResult = "500 500 500 500")]
     public async Task<string> An_alert_speaks_again_when_its_count_has_grown_tenfold(string counts)
     {
-        Start(ClusterVersions.Newest);
+        Start();
         var told = new List<long>();
 
         foreach (var count in counts.Split(' ').Select(long.Parse))
@@ -49,14 +49,11 @@ internal sealed class FindingDetectorTests
         return string.Join(' ', told);
     }
 
-    [TestCase(ClusterVersion.V07, null, ExpectedResult = false)]
-    [TestCase(ClusterVersion.V08, null, ExpectedResult = true)]
-    [TestCase(ClusterVersion.V08, FindingKinds.MemberGone, ExpectedResult = false)]
-    public async Task<bool> A_further_kind_alerts_after_the_upgrade_unless_its_cause_does(
-        ClusterVersion version, string? cause)
+    [TestCase(null, ExpectedResult = true)]
+    [TestCase(FindingKinds.MemberGone, ExpectedResult = false)]
+    public async Task<bool> A_further_kind_alerts_unless_its_cause_does(string? cause)
     {
-        Start(version);
-
+        Start();
         var problem = new Finding { Kind = FindingKinds.NodeNotReady, Name = "a:1", CausedBy = cause };
 
         return await OpenAfterMinutesAsync(problem) is not null;
@@ -65,7 +62,7 @@ internal sealed class FindingDetectorTests
     [Test]
     public async Task A_stored_incident_of_a_kind_that_no_longer_exists_is_ended_with_a_message()
     {
-        Start(ClusterVersions.Newest);
+        Start();
         var former = new Finding { Kind = "keys_switched_off", Name = "a:1", Detail = "XCRON_AUTH__API_KEYS" };
         _log.Apply(FindingDetector.ReadingOf(former).Encode(_clock.NowMs));
         var stored = _log.Tasks.OpenIncidents.Single().ToFinding();
@@ -77,9 +74,9 @@ internal sealed class FindingDetectorTests
         Assert.That(end.Title.English, Is.EqualTo("This has ended: keys_switched_off: a:1 XCRON_AUTH__API_KEYS"));
     }
 
-    private void Start(ClusterVersion version)
+    private void Start()
     {
-        (_log, _clock) = (new MemoryLog(version), new ManualClock(1_800_000_000_000));
+        (_log, _clock) = (new MemoryLog(), new ManualClock(1_800_000_000_000));
         _log.AssignAll(Self);
         var detector = new FindingDetector(_log.Tasks, Self, new AlertOptions(), _ => [_problem], _clock)
         {

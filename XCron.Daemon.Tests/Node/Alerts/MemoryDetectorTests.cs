@@ -21,7 +21,7 @@ internal sealed class MemoryDetectorTests
     [Test]
     public async Task Memory_is_an_incident_from_80_percent_until_it_is_below_75()
     {
-        var log = LogOf(ClusterVersion.V05, ["pay/eu/a", "pay/b", "pay/c", "", "", "order-1", "x"]);
+        var log = LogOf(["pay/eu/a", "pay/b", "pay/c", "", "", "order-1", "x"]);
 
         Assert.That(await TurnAsync(log, 79), Is.Null);
         Assert.That(await TurnAsync(log, 81), Does.Match(
@@ -39,7 +39,7 @@ internal sealed class MemoryDetectorTests
     [Test]
     public async Task Tasks_that_are_done_are_an_incident_only_if_they_are_not_removed_in_time()
     {
-        var log = LogOf(ClusterVersion.V05, []);
+        var log = LogOf([]);
         var claim = new ClaimRun { TaskId = 1, Revision = 1, Action = ClaimAction.SkipDue, ScheduledMs = 1000 };
         (claim.ExpireAtMs, claim.Reason) = (9000, SkipReason.Deadline);
         log.Create(1, 1000, Sample.OneShot());
@@ -53,7 +53,7 @@ internal sealed class MemoryDetectorTests
     [Test]
     public async Task The_key_of_a_team_does_not_see_the_incident()
     {
-        var log = LogOf(ClusterVersion.V05, ["pay/a", "shop/a"]);
+        var log = LogOf(["pay/a", "shop/a"]);
         Assert.That(NamePrefix.TryParse("pay/", out var team));
 
         Assert.That(await TurnAsync(log, 90), Does.Contain("shop/"));
@@ -61,13 +61,9 @@ internal sealed class MemoryDetectorTests
     }
 
     [Test]
-    public async Task A_cluster_with_older_nodes_has_no_such_incident() =>
-        Assert.That(await TurnAsync(LogOf(ClusterVersion.V04, ["a"]), 99), Is.Null);
-
-    [Test]
     public void A_sample_finds_the_shares_of_teams_that_create_tasks_in_turn()
     {
-        var log = LogOf(ClusterVersion.V05, Enumerable.Range(0, 12_000).Select(i => $"{(i % 4 == 0 ? 'a' : 'b')}{i}"));
+        var log = LogOf(Enumerable.Range(0, 12_000).Select(i => $"{(i % 4 == 0 ? 'a' : 'b')}{i}"));
 
         var shares = PrefixShares.Of(log.Tasks).ToArray();
 
@@ -75,9 +71,9 @@ internal sealed class MemoryDetectorTests
         Assert.That(shares[0].Share, Is.EqualTo(0.75).Within(0.03));
     }
 
-    private static MemoryLog LogOf(ClusterVersion version, IEnumerable<string> names)
+    private static MemoryLog LogOf(IEnumerable<string> names)
     {
-        var log = new MemoryLog(version);
+        var log = new MemoryLog();
         log.AssignAll(Self);
         log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = 1, Configured = { 1 } }));
         foreach (var (index, name) in names.Index())

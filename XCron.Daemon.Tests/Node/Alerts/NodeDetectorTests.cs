@@ -33,7 +33,7 @@ internal sealed class NodeDetectorTests
             new NodeDetector(_log.Tasks, Self, options, _figures, _clock), _log.Tasks, new MemoryProposer(_log),
             _clock);
         _watchOfNobody = new(
-            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), _ => true, _clock, NullLogger.Instance);
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), _ => true, _clock);
         _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = Address.Hash, Configured = { Address.Hash } }));
     }
 

@@ -307,7 +307,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
         }
 
         return new AddressWatch(
-            _world.Tasks, _world.Proposer, _world.Self, _options, static _ => true, _world.Clock, NullLogger.Instance)
+            _world.Tasks, _world.Proposer, _world.Self, _options, static _ => true, _world.Clock)
             .TurnAsync();
     }
 

@@ -24,17 +24,58 @@ internal sealed class VersionRaiserTests
     {
         (_time, _dialer, _state) = (new ManualTime(), new KnownPeers(), ApiHost.NewState(ClusterVersion.V02));
         _raft = new InMemoryRaft(1, 2, 3) { Propose = new InMemoryReplica(new AppliedLog(_state).Apply).ProposeAsync };
-        _raiser = new VersionRaiser(_raft, _state, _dialer, Options, _time, Traces.None);
+        _raiser = new VersionRaiser(_raft, _state, _dialer, Options, _time, Traces.None)
+        {
+            // A floor below the newest version shows both steps.
+            Floor = ClusterVersion.V08,
+        };
+        _state.Observe(_raiser);
+    }
+
+    [Test]
+    public async Task A_silent_member_holds_up_only_the_raise_above_the_floor(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersions.Newest);
+
+        var outcome = await _raiser.RaiseAsync(cancellationToken);
+
+        Assert.That((_state.Version, _raiser.AtFloor.IsCompleted), Is.EqualTo((_raiser.Floor, true)));
+        Assert.That(outcome, Is.EqualTo(new MemberOutcome.Refused("node3:8899 does not respond (start or remove it)")));
+    }
+
+    [Test]
+    public async Task Half_of_the_voters_are_too_few_for_the_floor(CancellationToken cancellationToken)
+    {
+        _raft.ChangeMembers(1, 2, 3, 4);
+        Start(2, ClusterVersions.Newest);
+
+        await _raiser.RaiseAsync(cancellationToken);
+
+        Assert.That((_raft.Proposals, _raiser.AtFloor.IsCompleted), Is.EqualTo((0, false)));
+    }
+
+    [Test]
+    public async Task One_old_member_keeps_a_new_majority_below_the_floor(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersions.Newest);
+        Start(3, ClusterVersion.V07);
+        var running = _raiser.RunAsync(cancellationToken);
+        Assert.That((_raft.Proposals, _raiser.FloorObstacle), Is.EqualTo((0, "node3:8899 runs 0.7 (upgrade it)")));
+
+        Start(3, ClusterVersions.Newest);
+        await _time.FireUntilAsync(running, Options.MostBackoff);
+
+        Assert.That((_raiser.AtFloor.IsCompleted, _raiser.FloorObstacle), Is.EqualTo((true, (string?)null)));
     }
 
     [Test]
     public async Task The_version_rises_when_the_last_member_knows_it(CancellationToken cancellationToken)
     {
         Start(2, ClusterVersions.Newest);
-        Start(3, ClusterVersion.V02);
+        Start(3, ClusterVersion.V08);
         var running = _raiser.RunAsync(cancellationToken);
         await _raiser.Settled;
-        Assert.That(_raft.Proposals, Is.Zero);
+        Assert.That(_state.Version, Is.EqualTo(ClusterVersion.V08));
 
         Start(3, ClusterVersions.Newest);
         await _time.FireUntilAsync(running, Options.MostBackoff);
@@ -45,10 +86,10 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task Members_that_are_old_or_down_are_named(CancellationToken cancellationToken)
     {
-        Start(2, ClusterVersion.V02);
+        Start(2, ClusterVersion.V08);
 
         Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Refused(
-            "node2:8899 runs 0.2 (upgrade it); node3:8899 does not respond (start or remove it)")));
+            "node2:8899 runs 0.8 (upgrade it); node3:8899 does not respond (start or remove it)")));
     }
 
     [Test]
@@ -61,7 +102,7 @@ internal sealed class VersionRaiserTests
 
         await _raiser.RaiseAsync(cancellationToken);
 
-        Assert.That(_raft.Proposals, Is.Zero);
+        Assert.That(_state.Version, Is.EqualTo(_raiser.Floor));
     }
 
     [Test]
@@ -72,7 +113,7 @@ internal sealed class VersionRaiserTests
 
         await _raiser.RaiseAsync(cancellationToken);
 
-        Assert.That(_raft.Proposals, Is.Zero);
+        Assert.That(_state.Version, Is.EqualTo(_raiser.Floor));
     }
 
     [Test]
@@ -94,7 +135,8 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task A_node_that_is_behind_catches_up_before_it_refuses(CancellationToken cancellationToken)
     {
-        _raft.ReadBarrier = async _ => await _raft.Propose(TaskCommands.EncodeRaise()) is ProposeOutcome.Applied;
+        _raft.ReadBarrier = async _ =>
+            await _raft.Propose(TaskCommands.EncodeRaise(ClusterVersions.Newest)) is ProposeOutcome.Applied;
 
         Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Done()));
     }

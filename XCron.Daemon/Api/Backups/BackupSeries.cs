@@ -70,7 +70,7 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
             await using (var gzip = new GZipStream(parts, CompressionLevel.Optimal, leaveOpen: true))
             {
                 var lines = PipeWriter.Create(gzip, new StreamPipeWriterOptions(leaveOpen: true));
-                var header = StateLines.HeaderOf(view, now.ToUnixTimeMilliseconds(), DaemonVersion.Number, Lost());
+                var header = StateLines.HeaderOf(now.ToUnixTimeMilliseconds(), DaemonVersion.Number, Lost());
                 await StateLines.WriteAsync(lines, view, header, deadline.Token);
                 await lines.CompleteAsync();
             }

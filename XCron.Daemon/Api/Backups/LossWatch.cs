@@ -2,7 +2,6 @@ using XCron.Daemon.Api.Operations;
 using XCron.Daemon.BackupStores;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Backups;
@@ -38,16 +37,7 @@ internal sealed class LossWatch(
     /// <summary>
     /// Whether this cluster may be new, and has not searched yet. Backups wait meanwhile. Any thread can ask.
     /// </summary>
-    public bool IsUndecided
-    {
-        get
-        {
-            // A new cluster has the initial version until all members are there. With tasks, it does not count as new.
-            if (tasks.Version.IsInitial())
-                return tasks.Counters.Tasks == 0;
-            return !_hasTried && IsYoung;
-        }
-    }
+    public bool IsUndecided => !_hasTried && IsYoung;
 
     /// <summary>
     /// The newest backup of each lost cluster, oldest first. Another cluster counts as lost if its backups ended before

@@ -594,6 +594,12 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     /// <summary>Whether the response is a JSON object without the envelope.</summary>
     public bool HasNoEnvelope { get; init; }
 
+    /// <summary>
+    /// Whether the call waits until the cluster version has reached the floor. All calls that need the cluster do,
+    /// except a backup, which is the way out if the cluster cannot get there.
+    /// </summary>
+    public bool NeedsFloor => Codes.Contains(ApiCode.NoLeader) && Path != ApiCalls.Backup.Path;
+
     /// <summary>Whether the call computes times of runs from the current time.</summary>
     public bool NeedsTime { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Connections;
+using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Teams;
@@ -111,7 +112,9 @@ internal sealed class ApiEndpoints
                 await ResponseWriter.ErrorAsync(context, requestId, stranger);
             else if (RefuseOrReroute(request, ref route) is { } refusal)
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
-            else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
+            else if (!_parts.AtFloor.IsCompleted && route.Call.NeedsFloor && await AwaitFloorAsync() is { } tooEarly)
+                await ResponseWriter.ErrorAsync(context, requestId, tooEarly);
+            else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await EndsAsync(_parts.TimeSettled))
                 await ResponseWriter.ErrorAsync(context, requestId, NoTime);
             else if (DoubtFor(route.Call) is { } doubt && !await doubt.AwaitEndAsync(context.RequestAborted))
                 await ResponseWriter.ErrorAsync(context, requestId, ClockJumps);
@@ -125,9 +128,9 @@ internal sealed class ApiEndpoints
             // The client has left, so there is no response. Proposed commands continue.
             context.Abort();
         }
-        catch (Exception exception) when (GuardErrors.Of(exception) is { } error && !context.Response.HasStarted)
+        catch (OutsidePrefixException outside) when (!context.Response.HasStarted)
         {
-            await ResponseWriter.ErrorAsync(context, requestId, error);
+            await ResponseWriter.ErrorAsync(context, requestId, outside.Error);
         }
 
         // A GET has changed nothing, so the client can safely repeat it.
@@ -179,14 +182,24 @@ internal sealed class ApiEndpoints
     }
 
     /// <summary>
-    /// Waits until this node has compared its clock and its version with those of the others. Returns false if that
-    /// takes longer than the timeout of a request.
+    /// Returns the error, or null once the cluster version has reached the floor. If it is known what prevents that,
+    /// the error comes at once, so that the client turns to another node.
     /// </summary>
-    private async Task<bool> TimeSettlesAsync()
+    private async Task<ApiError?> AwaitFloorAsync()
     {
-        await _parts.TimeSettled.WaitAsync(_parts.Settings.RequestTimeout, _parts.State.Time)
+        if (_parts.FloorObstacle() is null && await EndsAsync(_parts.AtFloor))
+            return null;
+        return _parts.FloorObstacle() is { } obstacle
+            ? new(ApiCode.NoLeader, NodeRefusals.BelowFloor(obstacle), ApiReason.NotWritten)
+            : WriteOutcome.NoMajority;
+    }
+
+    /// <summary>Returns false if the wait takes longer than the timeout of a request.</summary>
+    private async Task<bool> EndsAsync(Task wait)
+    {
+        await wait.WaitAsync(_parts.Settings.RequestTimeout, _parts.State.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return _parts.TimeSettled.IsCompleted;
+        return wait.IsCompleted;
     }
 
     /// <summary>Null unless the call depends on the present time, and this node doubts it.</summary>

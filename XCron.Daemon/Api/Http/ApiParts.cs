@@ -42,6 +42,12 @@ internal sealed record ApiParts
     /// <summary>Decides who gets in while there are no keys.</summary>
     public required KeylessAccess Keyless { get; init; }
 
+    /// <inheritdoc cref="VersionRaiser.AtFloor"/>
+    public Task AtFloor { get; init; } = Task.CompletedTask;
+
+    /// <inheritdoc cref="VersionRaiser.FloorObstacle"/>
+    public Func<string?> FloorObstacle { get; init; } = static () => null;
+
     /// <summary>Completes when this node has compared its clock and its version with those of the others.</summary>
     public required Task TimeSettled { get; init; }
 

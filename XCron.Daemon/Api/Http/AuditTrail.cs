@@ -57,9 +57,9 @@ internal sealed class AuditTrail(ApiKeys keys, ILogger logger)
             if (await endpoint.HandleAsync(context, requestId) is { } error)
                 await ResponseWriter.ErrorAsync(context, requestId, error);
         }
-        catch (Exception exception) when (GuardErrors.Of(exception) is { } error)
+        catch (OutsidePrefixException outside)
         {
-            await ResponseWriter.ErrorAsync(context, requestId, error);
+            await ResponseWriter.ErrorAsync(context, requestId, outside.Error);
         }
     }
 }

@@ -7,7 +7,6 @@ using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
@@ -25,9 +24,6 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
 
     // Numbers the calls. All requests increment it with Interlocked. The clock gives each node a different start.
     private long _calls = state.Time.GetTimestamp() & uint.MaxValue;
-
-    /// <summary>Whether the current call has a note.</summary>
-    public bool HasNote() => _current.Value is { Note.Length: > 0 };
 
     /// <summary>The commands that the calling method proposes from now on have this author.</summary>
     public Author Begin(HttpContext context, string note, bool isBulk = false)
@@ -57,9 +53,7 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         if (_current.Value is not { } author
             || (CreateCommand.Is(command.Span) && !new CreateCommand(command.Span).NeedsAuthor()))
             return state.Replica.ProposeAsync(command);
-        return !state.Tasks.Version.Has(Rule.Journal)
-            ? ProposeBeforeUpgradeAsync(command, author)
-            : ProposeAsync(command, author);
+        return ProposeAsync(command, author);
     }
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
@@ -88,18 +82,6 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         var end = char.IsLowSurrogate(name[^KeptAtEachEnd]) ? name[^(KeptAtEachEnd - 1)..] : name[^KeptAtEachEnd..];
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 4);
         return $"{RunEnding.Cut(name, KeptAtEachEnd)}…{end} #{hash}";
-    }
-
-    /// <summary>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</summary>
-    private async ValueTask<ProposeOutcome> ProposeBeforeUpgradeAsync(ReadOnlyMemory<byte> command, Author author)
-    {
-        // The cluster may have the journal already, and this node may only be behind, as after a restart. So it catches
-        // up first. Otherwise the change would go without an author, and be missing from the journal.
-        if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
-            return new ProposeOutcome.Rejected(RejectReason.NoLeader);
-        return await (!state.Tasks.Version.Has(Rule.Journal) && author.Note.Length == 0
-            ? state.Replica.ProposeAsync(command)
-            : ProposeAsync(command, author));
     }
 
     private ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command, Author author)

@@ -33,5 +33,5 @@ internal sealed record CallScope(
     public ComingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);
 
     public MemberOperation Members(MemberAction action) =>
-        new(State, Parts.Cluster, Parts.ChangeMembers, Authors.HasNote, action);
+        new(State, Parts.Cluster, Parts.ChangeMembers, action);
 }

@@ -53,9 +53,8 @@ internal sealed class ExportEndpoint(
             rate.MinDataRate = MinRate;
         using var view = state.Tasks.View();
         await ResponseWriter.BeginLinesAsync(context, requestId);
-        var header = isBackup ? StateLines.HeaderOf(view, state.NowMs, settings.Version, cluster.Read().Lost) : null;
-        if (isStale)
-            header?.MarkStale();
+        var header = isBackup ? StateLines.HeaderOf(state.NowMs, settings.Version, cluster.Read().Lost) : null;
+        header?.IsStale = isStale;
         await StateLines.WriteAsync(context.Response.BodyWriter, view, header, context.RequestAborted);
     }
 }

@@ -5,7 +5,6 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Http;
@@ -59,18 +58,6 @@ internal sealed class ImportEndpoint(
         if (!ChangeNote.Fits(note))
             return query.Refuse(ChangeNote.Field.Name, note);
 
-        // Who has paused a task, and a note, can be stored only since the version that brought the journal.
-        if (isPaused || note.Length > 0)
-        {
-            var parameter = isPaused ? Paused : ChangeNote.Field.Name;
-            if (await state.RefuseUntilUpgradedAsync(Rule.Journal, parameter, context.RequestAborted) is { } tooOld)
-                return tooOld;
-        }
-        var replaces = query[Replace] == "true";
-        if (replaces
-            && await state.RefuseUntilUpgradedAsync(Rule.ReplacingRestores, Replace, context.RequestAborted) is { } old)
-            return old;
-
         // The order in which tasks are written depends on the queues and tasks that exist.
         if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
             return WriteOutcome.NoMajority;
@@ -79,7 +66,7 @@ internal sealed class ImportEndpoint(
         // store a copy.
         var author = authors.Begin(context, note, isBulk: true);
         var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
-        var options = new ImportOptions(pause, isPaused, replaces) { IsPart = query[Part] == "true" };
+        var options = new ImportOptions(pause, isPaused, query[Replace] == "true") { IsPart = query[Part] == "true" };
         var report = query[DryRun] == "true"
             ? await CheckAsync(context, options)
             : await ImportAsync(context, new ClusterTarget(state, warningLog), options);

@@ -11,19 +11,14 @@ internal sealed class BackupHeader
             (_, value) => value == BackupLines.Name)
             .Required().Doc("Only in the first line of a backup, like the next five fields.")
         .Count("version", line => line.Version, (line, value) => line.Version = value).Required()
-            .WhenWritten(static (writer, line) => writer.Version = line.Version)
         .Time("time", line => line.TimeMs, (line, value) => line.TimeMs = value).Doc("The moment of the backup.")
         .Text("xcron", 128, line => line.Release, (line, value) => line.Release = value)
             .Doc("The version of xcron that wrote the backup.")
-        .Flag("stale", line => line._isStale, (line, value) => line._isStale = value)
+        .Flag("stale", line => line.IsStale, (line, value) => line.IsStale = value)
             .Doc("Whether the node did not make sure that it was up to date. Later changes can be missing.")
         .Text(
             "lost", 1024, line => string.Join(' ', line.Lost), (line, value) => line.Lost = value.Split(' '))
             .Doc("The clusters with the problem data_lost, separated by spaces. This backup lacks their tasks.");
-
-    private const string StaleRelease = " (stale)";
-
-    private bool _isStale;
 
     public long Version { get; set; }
 
@@ -33,14 +28,10 @@ internal sealed class BackupHeader
 
     public string[] Lost { get; set; } = [];
 
-    public bool IsStale => _isStale || Release.EndsWith(StaleRelease, StringComparison.Ordinal);
-
-    /// <summary>Older releases refuse unknown fields, so their formats append " (stale)" to the release.</summary>
-    public void MarkStale()
+    /// <summary>The versions 1 and 2 have no field for this, and say it after the release.</summary>
+    public bool IsStale
     {
-        if (Version > BackupLines.VersionOf04)
-            _isStale = true;
-        else
-            Release += StaleRelease;
+        get => field || Release.EndsWith(" (stale)", StringComparison.Ordinal);
+        set;
     }
 }

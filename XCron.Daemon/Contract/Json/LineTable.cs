@@ -141,15 +141,6 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> WrittenIf(Func<T, bool> has) => Change(last => last with { Has = has });
 
-    /// <summary>
-    /// Adds an action that runs after the field is written. The header uses it to tell the writer the version.
-    /// </summary>
-    public LineTable<T> WhenWritten(Action<LineWriter, T> note) =>
-        Change(last => last with { Write = last.Write + note });
-
-    /// <summary>Only a backup of this version or a later one has the field. An import always takes it.</summary>
-    public LineTable<T> Since(int version) => Change(last => last with { Since = version });
-
     public LineTable<T> Always() => WrittenIf(static _ => true);
 
     public LineTable<T> Required() =>
@@ -163,7 +154,7 @@ internal sealed class LineTable<T>(string prefix)
         line.Json.WriteStartObject();
         foreach (var entry in _entries)
         {
-            if ((line.IsBackup || !entry.IsOnlyInBackups) && line.Version >= entry.Since && entry.Has(target))
+            if ((line.IsBackup || !entry.IsOnlyInBackups) && entry.Has(target))
                 entry.Write(line, target);
         }
 
@@ -215,7 +206,5 @@ internal sealed class LineTable<T>(string prefix)
     private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, JsonFieldReader<T> Read)
     {
         public bool IsOnlyInBackups { get; init; }
-
-        public int Since { get; init; }
     }
 }

@@ -28,9 +28,6 @@ internal sealed class LineWriter : IDisposable
 
     public bool IsBackup { get; }
 
-    /// <summary>The version that the first line of the backup has named. 0 in an export.</summary>
-    public long Version { get; set; }
-
     /// <returns>False if the client has left.</returns>
     public async ValueTask<bool> EndLineAsync(CancellationToken cancellationToken)
     {

@@ -171,7 +171,7 @@ internal static class Settings
     public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
         "callback.default_retry_for", TimeSpan.Zero, ValueKinds.SecondsOrZero(1, 2_592_000),
         "The retry.for of new one-time tasks without retry, such as \"24h\": xcron then keeps trying for so long, and "
-        + "spares a service that is down. It applies once every node has 0.7. 0: such tasks get five attempts.");
+        + "spares a service that is down. 0: such tasks get five attempts.");
 
     public static readonly TypedKey<bool> HandOver = Add("callback.hand_over", true, ValueKinds.Flag(),
         "Whether this node gives its work to others if it cannot reach a service that they reach.");

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// </summary>
 internal sealed class AddressWatch(
     ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, Func<NodeId, bool> isMember,
-    TimeProvider time, ILogger logger)
+    TimeProvider time)
 {
     /// <summary>After an upgrade, the nodes get this long to list the addresses that the state already has.</summary>
     public static readonly TimeSpan ForgetsAfter = TimeSpan.FromMinutes(1);
@@ -24,11 +24,6 @@ internal sealed class AddressWatch(
     {
         if (!isMember(self.Node))
             return;
-        if (!tasks.Version.Has(Rule.AlertsTakeTurns))
-        {
-            await ForgetAllAsync();
-            return;
-        }
 
         var state = tasks.Alerts;
         var listed = state.Routes.ToLookup(static route => new NodeId(route.NodeId), static route => route.Address);
@@ -57,17 +52,6 @@ internal sealed class AddressWatch(
         _unlistedSince ??= time.GetTimestamp();
         if (time.GetElapsedTime(_unlistedSince.Value) >= ForgetsAfter)
             await ProposeAsync(new RecordAlert());
-    }
-
-    /// <summary>Before 0.5, only the owner sends alerts. If it has no address, no message waits any more.</summary>
-    private async Task ForgetAllAsync()
-    {
-        var isSender = tasks.Ownership.Of(Notifier.Shard) == self;
-        if (!isSender || options.To.Count > 0 || tasks.Alerts.Addresses.Count == 0)
-            return;
-
-        if (await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
-            logger.AlertsOff();
     }
 
     private async Task ProposeAsync(RecordAlert record) => await replica.ProposeAsync(TaskCommands.EncodeAlert(record));

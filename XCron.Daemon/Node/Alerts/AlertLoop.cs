@@ -57,7 +57,7 @@ internal sealed class AlertLoop
         _time = time;
         _logger = logger;
         _figures = figures;
-        _addresses = new AddressWatch(tasks, replica, self, options, IsMember, time, logger);
+        _addresses = new AddressWatch(tasks, replica, self, options, IsMember, time);
         _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
         _calendars = new(new CalendarDetector(tasks, self, options, time), tasks, replica, time);
         _memory = new(new MemoryDetector(tasks, self, () => figures.TaskMemoryLimitBytes), tasks, replica, time);
@@ -206,10 +206,6 @@ internal static partial class AlertTrace
     [LoggerMessage(3100, LogLevel.Warning,
         "The alert to {Address} was not delivered ({Error}). This node waits {Seconds} s before it tries again.")]
     public static partial void AlertFailed(this ILogger logger, string address, string error, double seconds);
-
-    [LoggerMessage(3102, LogLevel.Warning,
-        "The cluster no longer sends alerts: it is this node's turn to send them, and its [alerts] to is empty.")]
-    public static partial void AlertsOff(this ILogger logger);
 
     [LoggerMessage(3103, LogLevel.Warning, "{Address} refused an alert ({Error}), and got it without its details.")]
     public static partial void AlertShortened(this ILogger logger, string address, string error);

@@ -49,9 +49,6 @@ internal sealed class CalendarDetector(ITaskReader tasks, OwnerSession self, Ale
     /// <summary>Whether the last date has changed but is still near, or has passed since the incident began.</summary>
     private bool IsOutdated(Incident incident, DateOnly last, long nowMs)
     {
-        // Before this rule, the end of the replaced incident would be an all-clear.
-        if (!tasks.Version.Has(Rule.FindingsAsIncidents))
-            return false;
         if (incident.Detail != EndingCalendars.DetailOf(last))
             return true;
 

@@ -48,9 +48,6 @@ internal sealed class FindingDetector(
 
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
-        if (!tasks.Version.Has(Rule.FindingsAsIncidents))
-            return [];
-
         Incident[] incidents = [.. open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)];
 
         // The name of such an incident is its share. It is empty for the incidents that are for everybody.
@@ -62,7 +59,7 @@ internal sealed class FindingDetector(
         List<Reading> readings = [];
         if (tasks.Ownership.Of(Notifier.Shard) == self)
             readings.AddRange([.. ReadFor(new(null, ""), byShare[""]), .. EndSharesWithoutAddress(incidents)]);
-        foreach (var to in tasks.Version.Has(Rule.AllProblemsAlert) ? options.To : [])
+        foreach (var to in options.To)
         {
             var share = StoredFindings.ShareOf(to.Hash);
             if (to.Tasks is not null && Notifier.SenderOf(to.Hash, tasks) == self)
@@ -81,15 +78,6 @@ internal sealed class FindingDetector(
         };
 
     private static bool DeservesAlert(Finding found) => found is { CausedBy: null, OnlyKeepsAlertOpen: false };
-
-    /// <summary>
-    /// The kinds that 0.7 alerts on. While a member has that version, no others become incidents, because it would not
-    /// find their problems and would end them.
-    /// </summary>
-    private static bool AlertsIn07(Finding found) => found.Kind is FindingKinds.DataLost or FindingKinds.WritesRefused
-        or FindingKinds.WritesFailing or FindingKinds.NodeCloned or FindingKinds.CertificateExpiring
-        or FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock or FindingKinds.BackfillStopped
-        or FindingKinds.RunsRetrying;
 
     /// <summary>
     /// Whether the problem has changed so that it needs a new alert, as when a certificate that was about to expire has
@@ -113,8 +101,7 @@ internal sealed class FindingDetector(
         var unmatched = open.ToDictionary(static incident => incident.Subject);
         var openFindings = unmatched.Values.OrderBy(static one => one.Opened)
             .Select(static one => (one, one.ToFinding())).ToList();
-        var current = Array.FindAll(
-            _problems.Find(audience), found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
+        var current = _problems.Find(audience);
 
         // Each current problem begins an incident or keeps its open one. If it is news again, it replaces that one.
         // The subject comes from _subjects, so that a problem keeps its incident when its name changes, as from

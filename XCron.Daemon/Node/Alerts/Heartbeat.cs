@@ -77,8 +77,7 @@ internal sealed class Heartbeat(
         _isFailing = !answer.IsOk;
 
         // Only a failure, which passes the turn on, and the first success after it are written to the Raft log.
-        if (tasks.Version.Has(Rule.AlertsTakeTurns)
-            && (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null))
+        if (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null)
         {
             await replica.ProposeAsync(TaskCommands.EncodeAlert(
                 new RecordAlert { Address = AlertTurns.Heartbeat, NodeId = self.Node.Value, Error = error }));

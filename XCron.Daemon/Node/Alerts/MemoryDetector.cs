@@ -32,7 +32,7 @@ internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<
 
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
-        if (!tasks.Version.Has(Rule.MoreNodeIncidents) || tasks.Ownership.Of(Notifier.Shard) != self)
+        if (tasks.Ownership.Of(Notifier.Shard) != self)
             yield break;
 
         var percent = (long)(100.0 * tasks.TaskBytes / limitBytes());

@@ -83,7 +83,7 @@ internal sealed class NodeDetector(
         {
             // A member that turns out to hold lost changes needs a new alert, because the earlier one may have advised
             // to remove it.
-            var isOutdated = reading.Detail == Findings.HoldsLostChanges && tasks.Version.Has(Rule.FindingsAsIncidents)
+            var isOutdated = reading.Detail == Findings.HoldsLostChanges
                 && open.GetValueOrDefault((reading.Kind, reading.Subject))?.Detail != reading.Detail;
 
             // IsUpToDate is asked again, because it can have changed while the members were read.
@@ -115,9 +115,6 @@ internal sealed class NodeDetector(
                 own, IncidentKind.DiskNearlyFull, begins: free < NearlyFull, ends: free >= SpaceAgain,
                 DiskDetail(free));
         }
-
-        if (!tasks.Version.Has(Rule.MoreNodeIncidents))
-            yield break;
 
         var backups = figures.Backups ?? new() { Works = true };
         if (backups.Works || backups.Failures >= FailedBackups)

@@ -65,9 +65,8 @@ internal sealed class Notifier(
     private bool IsForPeople => to.Product != AlertProduct.Webhook;
 
     /// <summary>The session that now sends the messages for an address.</summary>
-    public static OwnerSession SenderOf(ulong address, ITaskReader tasks) => tasks.Version.Has(Rule.AlertsTakeTurns)
-        ? AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership)
-        : tasks.Ownership.Of(Shard);
+    public static OwnerSession SenderOf(ulong address, ITaskReader tasks) =>
+        AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership);
 
     /// <summary>Sends a message if necessary. Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
@@ -183,7 +182,7 @@ internal sealed class Notifier(
                 Kind = incident.Kind, Opened = incident.Opened, Closed = incident.Closed, BeganMs = incident.BeganMs,
                 Renewed = incident.Renewed, RenewedMs = incident.RenewedMs,
             },
-            _ => incident.ForTeam(team!, tasks.Version),
+            _ => incident.ForTeams(),
         });
         return new AlertState
         {
@@ -357,15 +356,8 @@ internal sealed class Notifier(
         state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
 
     /// <param name="received">The last event that the address has now received. 0 adds nothing to what it has.</param>
-    private RecordAlert RecordOf(long received)
-    {
-        var record = new RecordAlert { Address = to.Hash, Told = received };
-        if (tasks.Version.Has(Rule.AlertsTakeTurns))
-            record.NodeId = self.Node.Value;
-        else
-            record.Configured.AddRange(options.To.Select(static address => address.Hash));
-        return record;
-    }
+    private RecordAlert RecordOf(long received) =>
+        new() { Address = to.Hash, Told = received, NodeId = self.Node.Value };
 
     private async Task RecordAsync(RecordAlert record)
     {

@@ -70,8 +70,7 @@ internal sealed class OutageWatch(
         {
             // A single node does not renew again, so it would wait for ever.
             var awaitsSignOfLife = _afterGap is not null && !cluster.IsAlone;
-            var hasFound = awaitsSignOfLife || Volatile.Read(ref _gap) is not null || _isWorking;
-            return hasFound && tasks.Version.Has(Rule.FindingsAsIncidents);
+            return awaitsSignOfLife || Volatile.Read(ref _gap) is not null || _isWorking;
         }
     }
 
@@ -144,13 +143,8 @@ internal sealed class OutageWatch(
 
     private static bool IsInLimitedQueue(TaskRecord task) => task.Queue is { Limits.AreNone: false };
 
-    private async Task<bool> TryReportAsync(Finding outage)
-    {
-        if (!tasks.Version.Has(Rule.FindingsAsIncidents))
-            return false;
-        return IsReported(outage)
-            || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied;
-    }
+    private async Task<bool> TryReportAsync(Finding outage) => IsReported(outage)
+        || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied;
 
     /// <summary>False for an old renewal that this node applies while it catches up.</summary>
     private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;

@@ -24,7 +24,7 @@ internal sealed class Reminders(
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
     {
-        if (!tasks.Version.Has(Rule.Reminders) || options.To.All(to => Notifier.SenderOf(to.Hash, tasks) != self))
+        if (options.To.All(to => Notifier.SenderOf(to.Hash, tasks) != self))
             return;
         var state = tasks.Alerts;
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();

@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -78,8 +77,7 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
     /// <summary>An earlier attempt may have worked although its outcome was unknown, so check first.</summary>
     private async Task<bool> TryRecordAsync(TaskCommand command, CancellationToken stopping)
     {
-        // The journal has entries about members only since the version that brought drains.
-        if (!await raft.ReadBarrierAsync(stopping) || !tasks.Version.Has(Rule.DrainedNodes))
+        if (!await raft.ReadBarrierAsync(stopping))
             return false;
 
         var author = command.Author;

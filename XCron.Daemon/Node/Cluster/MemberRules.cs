@@ -48,7 +48,7 @@ internal sealed class MemberRules(
 
     public override bool IsLocked => trust.IsPeerPortLocked;
 
-    /// <summary>Null for a node that is down, or older than 0.5.</summary>
+    /// <summary>Null for a node that is down.</summary>
     public static Protection? ProtectionOf(NodeDescription? node) =>
         node is { Details.Length: > 0 } ? (Protection)node.Details.Span[0] : null;
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
@@ -6,41 +7,70 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>
-/// Raises the cluster version when every member knows the newest one. It asks them outside the log, because an old node
-/// stops at a command that it does not know. Every node does this; a second raise changes nothing. Thread-safe.
+/// Raises the cluster version, first to the floor and then to the newest one. It asks the members outside the log,
+/// because an old node stops at a raise that it does not know. Every node does this; a second raise changes nothing.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
-/// No answer is remembered: all members must answer in the same round, and the raise follows at once. So a member that
-/// is down prevents the raise, and so does one that went back to the old version. A node that goes back or joins in the
-/// moment between the round and the raise stops at that entry, with its data intact, and continues after its upgrade.
+/// <para>
+/// No raise is made while a member answers with an older version. Below the floor this node serves nothing, so a silent
+/// member must not hold the raise up, and a majority of answers is enough. Above the floor, all members must answer.
+/// </para>
+/// <para>
+/// No answer is remembered: the raise follows its round at once. An old node that was silent in that round, or joins
+/// just then, stops at the raise with its data intact, and continues after its upgrade.
+/// </para>
 /// </remarks>
 internal sealed class VersionRaiser(
     IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer, PeerOptions options, TimeProvider time, PeersTrace trace)
+    : IStateObserver
 {
+    private readonly TaskCompletionSource _atFloor = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Written by the loop, read by any thread.
+    private volatile string? _obstacle;
+
+    public ClusterVersion Floor { get; init; } = ClusterVersions.Floor;
+
+    /// <summary>Completes when this node has applied the raise to the floor, and so may serve and propose.</summary>
+    public Task AtFloor => _atFloor.Task;
+
+    /// <summary>What keeps the cluster below the floor, such as old members. Null if nothing is known to.</summary>
+    public string? FloorObstacle => AtFloor.IsCompleted ? null : _obstacle;
 
     /// <summary>
     /// Completes when the cluster has the newest version, or this process has found that it cannot have it yet.
     /// </summary>
     public Task Settled => _settled.Task;
 
-    private bool IsRaised => tasks.Version == ClusterVersions.Newest;
+    public void VersionRaised()
+    {
+        if (tasks.Version >= Floor)
+            _atFloor.TrySetResult();
+    }
+
+    public void StateReplaced() => VersionRaised();
 
     /// <summary>Ends when the cluster has the newest version.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        MemberOutcome? lastRefusal = null;
+        string? logged = null;
         while (await RaiseAsync(stopping) is not MemberOutcome.Done and var answer)
         {
-            if (answer is MemberOutcome.Refused refused && refused != lastRefusal)
+            var obstacle = (answer as MemberOutcome.Refused)?.Why;
+            _obstacle = obstacle;
+
+            // Below the floor the node is not ready, and the log has the obstacle as the reason for that.
+            if (obstacle is not null && obstacle != logged && AtFloor.IsCompleted)
             {
-                trace.VersionStays(tasks.Version.Name(), refused.Why);
-                lastRefusal = refused;
+                trace.VersionStays(tasks.Version.Name(), obstacle);
+                logged = obstacle;
                 _settled.TrySetResult();
             }
 
             // A missing leader is soon replaced. A refusal usually lasts until a person acts, so the wait is longer.
-            await Task.Delay(lastRefusal is null ? options.LeastBackoff : options.MostBackoff, time, stopping);
+            await Task.Delay(obstacle is null ? options.LeastBackoff : options.MostBackoff, time, stopping);
         }
 
         trace.VersionInForce(tasks.Version.Name());
@@ -50,18 +80,24 @@ internal sealed class VersionRaiser(
     /// <summary>Makes one attempt. It is done at once if the cluster already has the newest version.</summary>
     public async Task<MemberOutcome> RaiseAsync(CancellationToken cancellationToken)
     {
+        var outcome = await RaiseToAsync(Floor, cancellationToken);
+        return outcome is MemberOutcome.Done ? await RaiseToAsync(ClusterVersions.Newest, cancellationToken) : outcome;
+    }
+
+    private async Task<MemberOutcome> RaiseToAsync(ClusterVersion target, CancellationToken cancellationToken)
+    {
         // This node may be behind, and know neither of a raise nor of the newest members.
-        if (!IsRaised && !await raft.ReadBarrierAsync(cancellationToken))
+        if (tasks.Version < target && !await raft.ReadBarrierAsync(cancellationToken))
             return new MemberOutcome.NoLeader();
-        if (IsRaised)
+        if (tasks.Version >= target)
             return new MemberOutcome.Done();
 
-        var obstacles = await AskMembersAsync(cancellationToken);
-        var raise = TaskCommands.EncodeRaise(time.GetUtcNow().ToUnixTimeMilliseconds());
+        var obstacles = await FindObstaclesAsync(target, cancellationToken);
+        var raise = TaskCommands.EncodeRaise(target, time.GetUtcNow().ToUnixTimeMilliseconds());
         var outcome = obstacles.Count == 0 ? await raft.ProposeAsync(raise) : null;
 
         // Whatever the outcome is, another node may have raised the version meanwhile.
-        if (IsRaised)
+        if (tasks.Version >= target)
             return new MemberOutcome.Done();
         return outcome switch
         {
@@ -72,27 +108,39 @@ internal sealed class VersionRaiser(
         };
     }
 
-    /// <summary>
-    /// Returns one text for each member that prevents the raise. If the members change meanwhile, all are asked again.
-    /// </summary>
-    private async Task<List<string>> AskMembersAsync(CancellationToken cancellationToken)
+    /// <summary>Returns one text for each member that prevents the raise.</summary>
+    private async Task<List<string>> FindObstaclesAsync(ClusterVersion target, CancellationToken cancellationToken)
+    {
+        var (membership, answers) = await AskMembersAsync(cancellationToken);
+        var silent = answers.Where(static one => one.Version is null).Select(static one => one.Member).ToList();
+        if (target == Floor && AreFew(silent, membership.Voters) && AreFew(silent, membership.Outgoing))
+            silent.Clear();
+        return
+        [
+            .. answers.Where(one => one.Version < target)
+                .Select(static old => $"{old.Member.Address} runs {old.Version!.Value.Name()} (upgrade it)"),
+            .. silent.Select(static member => $"{member.Address} does not respond (start or remove it)"),
+        ];
+    }
+
+    /// <summary>Whether the voters have a majority without these members.</summary>
+    private static bool AreFew(List<Member> members, ImmutableArray<NodeId> voters) =>
+        voters.IsEmpty || 2 * members.Count(member => voters.Contains(member.Id)) < voters.Length;
+
+    /// <summary>If the members change meanwhile, all are asked again.</summary>
+    private async Task<(Membership, Answer[])> AskMembersAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            var members = raft.Membership.Members;
-            var answers = await Task.WhenAll(
-                members.Where(member => member.Id != raft.Self).Select(member => AskAsync(member, cancellationToken)));
-            if (raft.Membership.Members.SequenceEqual(members))
-                return [.. answers.OfType<string>()];
+            var membership = raft.Membership;
+            var answers = await Task.WhenAll(membership.Members.Where(member => member.Id != raft.Self).Select(
+                async member =>
+                    new Answer(member, (ClusterVersion?)(await dialer.FindAsync(member, cancellationToken))?.Version)));
+            if (raft.Membership.Members.SequenceEqual(membership.Members))
+                return (membership, answers);
         }
     }
 
-    private async Task<string?> AskAsync(Member member, CancellationToken cancellationToken)
-    {
-        if (await dialer.FindAsync(member, cancellationToken) is not { } reply)
-            return $"{member.Address} does not respond (start or remove it)";
-        return reply.Version < (uint)ClusterVersions.Newest
-            ? $"{member.Address} runs {((ClusterVersion)reply.Version).Name()} (upgrade it)"
-            : null;
-    }
+    /// <summary>The version is null if the member is silent.</summary>
+    private readonly record struct Answer(Member Member, ClusterVersion? Version);
 }

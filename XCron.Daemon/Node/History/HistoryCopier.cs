@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Grpc.Core;
 using XCron.Daemon.Node.Cluster;
 using XCron.Proto.History;
 using XCron.Raft;
@@ -149,10 +148,7 @@ internal sealed class HistoryCopier(
         catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)
         {
             stopping.ThrowIfCancellationRequested();
-
-            // A node before 0.7 has no history.
-            var isOld = failure.InnerException is RpcException { StatusCode: StatusCode.Unimplemented };
-            return new CopyReply { AskAgain = !isOld };
+            return new CopyReply { AskAgain = true };
         }
     }
 }

@@ -1,5 +1,3 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -17,7 +15,6 @@ internal sealed class RetryingRuns(
 
     private readonly long _lateAfterMs = (long)query.LateAfter.TotalMilliseconds;
     private readonly long _watchedSinceMs = services.WatchedSinceMs;
-    private readonly HashSet<uint> _heldBy07 = tasks.TargetWaits.EndpointsHeldBy07(nowMs);
 
     /// <summary>Returns the run of a task if its attempts fail, or null.</summary>
     public UndoneRun? Judge(in TaskFrame task)
@@ -30,7 +27,7 @@ internal sealed class RetryingRuns(
         if (UnsentRun.Find(task) is not { } unsent)
             return query.AlsoSuspended ? FindWithWorker(task) : null;
         if (unsent.Run is not { IsFailing: true } run)
-            return !isPaused && IsHeldBy07(task.Definition, unsent) ? new(unsent.SinceMs, IsProblem: true) : null;
+            return null;
         if (isPaused)
             return new(unsent.SinceMs, IsProblem: false) { IsPaused = true };
 
@@ -86,15 +83,6 @@ internal sealed class RetryingRuns(
         unsent.Run is { Failures: >= FailuresOfBadItem, LastAttempt: { } last }
         && notes.WasLastAlone
         && last.EndMs - notes.FirstAloneMs > _lateAfterMs / 2;
-
-    /// <summary>
-    /// During an upgrade, a member with 0.7 can hold back even the first attempts to an endpoint, and does not report
-    /// them as late. So a late run to such an endpoint counts as retrying.
-    /// </summary>
-    private bool IsHeldBy07(EncodedDefinition definition, UnsentRun unsent) =>
-        _heldBy07.Count > 0 && definition.RetryForMs != 0 && HasLasted(unsent.SinceMs)
-        && (_heldBy07.Contains(EndpointUrl.HashOf(definition.Utf8Url))
-            || _heldBy07.Contains(EndpointUrl.HashOfOrigin(definition.Utf8Url)));
 
     private bool HasLasted(long sinceMs) => nowMs - sinceMs >= _lateAfterMs;
 }

@@ -305,8 +305,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
         var show = $"xcron get {target}";
         var retry = CommandsOf(task, time).Retry;
-        var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
-            && tasks.Version.Has(Rule.RetriesTakeNewBodies);
+        var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open);
 
         // A task has room for only so many open runs. If the runs that a pause holds fill that room, a retry is
         // possible only after a resume.
@@ -325,8 +324,6 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when needsResume => (NextActions.Resume, ResumeOf(task)),
 
             // There is an outcome only if xcron has given the time up, so a person must repair it.
-            _ when outcome is not null && !tasks.Version.Has(Rule.RetriesById) =>
-                (NextActions.Upgrade, "xcron node list"),
             _ when outcome is RepairOutcome.Opens => (NextActions.Retry, retry),
             _ when outcome is RepairOutcome.InDoubt or RepairOutcome.RunIsNearby => (NextActions.Verify, show),
             _ when outcome is not null => (NextActions.Inspect, show),

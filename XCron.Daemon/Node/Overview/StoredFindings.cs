@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Platform;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
@@ -72,20 +71,14 @@ internal static class StoredFindings
         incidents.Where(static one => one.Kind == IncidentKind.Finding).Select(ToFinding)
             .Where(found => found.Kind == kind);
 
-    /// <summary>Null unless the incident holds a finding of which the team may know.</summary>
-    public static Incident? ForTeam(this Incident incident, NamePrefix team, ClusterVersion version)
-    {
-        if (incident.Kind != IncidentKind.Finding || incident.IsShare())
-            return null;
-
-        var found = incident.ToFinding();
-        var visible = found.ForTeams();
-
-        // Since AllProblemsAlert, a team learns about its own tasks from shares. Before, they are filtered out here.
-        if (visible is null && !version.Has(Rule.AllProblemsAlert))
-            visible = PartOfTeamIn07(found, team);
-        return visible is null ? null : new(incident) { Detail = DetailOf(visible) };
-    }
+    /// <summary>
+    /// Null unless the incident holds a finding of which every team may know. A team learns about its own tasks from
+    /// shares.
+    /// </summary>
+    public static Incident? ForTeams(this Incident incident) =>
+        incident.Kind == IncidentKind.Finding && !incident.IsShare() && incident.ToFinding().ForTeams() is { } visible
+            ? new(incident) { Detail = DetailOf(visible) }
+            : null;
 
     /// <summary>Returns the part of a finding about the cluster that every team may see, or null for no part.</summary>
     public static Finding? ForTeams(this Finding found) => found.Kind switch
@@ -97,27 +90,4 @@ internal static class StoredFindings
         FindingKinds.Outage => found with { Count = 0, More = true },
         _ => null,
     };
-
-    /// <summary>Until every member has 0.8, a team gets its part of the incident that is for everybody.</summary>
-    private static Finding? PartOfTeamIn07(Finding found, NamePrefix team)
-    {
-        if (found is { Kind: FindingKinds.BackfillStopped, Backfill: { Step: { } step } backfill }
-            && !team.Covers(step))
-        {
-            // The backfill has stopped at a task of another team, which stays hidden.
-            var isOwnBackfill = team.Covers(backfill.Name ?? "");
-            return isOwnBackfill ? found with { Backfill = backfill with { Step = null, Run = null } } : null;
-        }
-
-        var isOwnFamily = found is { Kind: FindingKinds.RunsRetrying, Name: { } family } && team.Covers(family);
-        if (isOwnFamily && found.Tasks!.All(IsOwn))
-            return found;
-
-        var own = found.Tasks?.Where(IsOwn).ToArray() ?? [];
-        return own.Length == 0
-            ? null
-            : found with { Tasks = own, Count = own.Length, Detail = null, Error = null, Endpoint = null };
-
-        bool IsOwn(FoundTask task) => team.Covers(task.Name ?? "");
-    }
 }

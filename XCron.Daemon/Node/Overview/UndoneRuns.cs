@@ -54,7 +54,7 @@ internal sealed class UndoneRuns
     {
         var mayHaveAny = query.What switch
         {
-            Undone.Retrying => _tasks.Counters.Retrying > 0 || _tasks.TargetWaits.EndpointsHeldBy07(NowMs).Count > 0,
+            Undone.Retrying => _tasks.Counters.Retrying > 0,
             Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
                 || _tasks.Queues.All.Any(queue => IsPausedAndHiddenFrom(queue, query.Team)),
             Undone.OnLateNode => LateNodes.IncidentsOf(_tasks).Any(),

@@ -80,7 +80,7 @@ internal sealed class Handover(
         }
     }
 
-    private bool CanCompare => IsOn && tasks.Ownership.Live.Length > 1 && tasks.Version.Has(Rule.Handovers);
+    private bool CanCompare => IsOn && tasks.Ownership.Live.Length > 1;
 
     /// <summary>Whether this node has takers, and has lost all its shards.</summary>
     private bool HasYielded => !Verdict.Takers.IsEmpty && !tasks.Ownership.Owners.Contains(self);

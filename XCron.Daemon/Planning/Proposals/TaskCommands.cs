@@ -86,14 +86,6 @@ internal static class TaskCommands
     public static byte[] EncodeFinish(FinishAttempts command) => new TaskCommand { Finish = command }.ToByteArray();
 
     /// <summary>The answer is read by <see cref="DecodeImported"/>.</summary>
-    public static byte[] EncodeImport(IEnumerable<ImportTask> tasks)
-    {
-        var command = new ImportTasks();
-        command.Tasks.AddRange(tasks);
-        return new TaskCommand { Import = command }.ToByteArray();
-    }
-
-    /// <inheritdoc cref="EncodeImport"/>
     public static byte[] EncodeRestore(Restore restore) => new TaskCommand { Restore = restore }.ToByteArray();
 
     /// <summary>A <see cref="ResultCode"/> for each item of an import, in order.</summary>
@@ -121,7 +113,7 @@ internal static class TaskCommands
     public static byte[] EncodeRemind(RemindIncidents remind) => new TaskCommand { Remind = remind }.ToByteArray();
 
     /// <summary>Changes nothing, in any version. It shows whether the cluster takes ordinary writes.</summary>
-    public static byte[] EncodeProbe() => EncodeImport([]);
+    public static byte[] EncodeProbe() => new TaskCommand { Import = new() }.ToByteArray();
 
     public static byte[] EncodeCancel(CancelRun cancel) => new TaskCommand { Cancel = cancel }.ToByteArray();
 
@@ -130,11 +122,10 @@ internal static class TaskCommands
 
     public static byte[] EncodeAlert(RecordAlert alert) => new TaskCommand { Alert = alert }.ToByteArray();
 
-    /// <summary>Raises the cluster version to the newest one that this release knows.</summary>
+    /// <param name="version">The cluster version from now on, unless the cluster has a later one.</param>
     /// <param name="nowMs">The time of a cluster's first raise is taken for its beginning. 0 means none.</param>
-    public static byte[] EncodeRaise(long nowMs = 0) =>
-        new TaskCommand { Raise = new RaiseVersion { Version = (uint)ClusterVersions.Newest, NowMs = nowMs } }
-            .ToByteArray();
+    public static byte[] EncodeRaise(ClusterVersion version, long nowMs = 0) =>
+        new TaskCommand { Raise = new RaiseVersion { Version = (uint)version, NowMs = nowMs } }.ToByteArray();
 
     public static byte[] EncodeRenew(RenewSession renewal) => new TaskCommand { Renew = renewal }.ToByteArray();
 

@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
@@ -13,44 +12,27 @@ namespace XCron.Daemon.Planning.Repairs;
 /// </summary>
 internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, long nowMs, RepairAsk ask)
 {
-    /// <summary>
-    /// Whether the log must refuse the command if the time succeeds or is dismissed in the meantime. Older cluster
-    /// versions cannot do that.
-    /// </summary>
-    private bool LogChecksSettled => ask.UnlessSettled && tasks.Version.Has(Rule.StoredDismissals);
-
     /// <summary>Null if the time has succeeded, or the schedule is still to send it.</summary>
     public TaskCommand? For(TimeAccount time) => Repair.ForNamed(time) switch
     {
         Repair.MakeUp => MakeUp(time),
         Repair.Retry { Run: var run } when !ask.KeepsIds => Repeat(run),
-        Repair.Retry or Repair.Wait when time.Latest is { } run => Retry(time, run),
+        Repair.Retry or Repair.Wait when time.Latest is { } run => Retry(run),
         _ => null,
     };
 
-    /// <summary>
-    /// Before 0.5, the log cannot retry a run that only the log of failures still has. A make-up is sent instead if it
-    /// gives the run the same id.
-    /// </summary>
-    private TaskCommand Retry(TimeAccount time, RunAccount run)
+    private TaskCommand Retry(RunAccount run) => new()
     {
-        var hasIdOfTime = run.Sequence == run.ScheduledMs && run.Sequence <= nowMs;
-        if (!tasks.Version.Has(Rule.ListedRunsCanBeRetried) && run.IsOnlyInFailureLog && hasIdOfTime)
-            return MakeUp(time);
-
-        return new()
+        Retry = new()
         {
-            Retry = new()
-            {
-                TaskId = account.Task.Id.Value,
-                RunSequence = run.Sequence,
-                Attempt = run.Attempt,
-                NowMs = nowMs,
-                UnlessSettled = LogChecksSettled,
-                InBulk = ask.Asker == RepairAsker.Bulk && account.IsOneTime && tasks.Version.Has(Rule.BoundedRetries),
-            },
-        };
-    }
+            TaskId = account.Task.Id.Value,
+            RunSequence = run.Sequence,
+            Attempt = run.Attempt,
+            NowMs = nowMs,
+            UnlessSettled = ask.UnlessSettled,
+            InBulk = ask.Asker == RepairAsker.Bulk && account.IsOneTime,
+        },
+    };
 
     private TaskCommand MakeUp(TimeAccount time) =>
         ToCommand(new RunTask { ScheduledMs = time.ScheduledMs, HadOwnBody = time.HasOwnBody });
@@ -82,7 +64,7 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
         command.TaskId = account.Task.Id.Value;
         command.NowMs = Math.Max(nowMs, command.ScheduledMs);
         command.Waits = true;
-        command.UnlessSettled = LogChecksSettled;
+        command.UnlessSettled = ask.UnlessSettled;
         return new() { Run = command };
     }
 }

@@ -32,12 +32,7 @@ internal sealed class Succession
     private readonly long _nowMs;
     private readonly ClusterVersion _version;
     private readonly List<TimeAccount> _replacedTimes;
-
-    /// <summary>
-    /// The settled times of the replaced task. Null until the cluster has 0.7, because a command for older nodes cannot
-    /// carry them.
-    /// </summary>
-    private readonly SettledTimes? _replacedSettled;
+    private readonly SettledTimes _replacedSettled;
 
     /// <param name="replaced">The task in the cluster. It must have no attempt under way.</param>
     /// <param name="chain">The replaced task and the steps before it.</param>
@@ -49,9 +44,7 @@ internal sealed class Succession
         TaskRecord replaced, IEnumerable<TaskRecord> chain, IFailedRuns failureLog,
         Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs, ClusterVersion version)
     {
-        // Only the proposer runs this code, and the command carries the finished record. So no other node needs to know
-        // the rule for lasting dismissals, and it can be used in any cluster version.
-        _version = version.AtLeast(Rule.LastingDismissals);
+        _version = version;
 
         // A retry by the restored task would have another run id, so each run that has begun ends with its last
         // attempt.
@@ -70,7 +63,7 @@ internal sealed class Succession
         _replacedTimes = [.. _replacedAccount.Times.Select(_replacedAccount.At)];
         _dueTimesOf = dueTimesOf;
         _nowMs = nowMs;
-        _replacedSettled = version.Has(Rule.SettledTimes) ? SettledRules.Of(replaced, chain) : null;
+        _replacedSettled = SettledRules.Of(replaced, chain);
     }
 
     /// <summary>The times for which the replaced task remembers a run that has ended, oldest first.</summary>
@@ -218,7 +211,7 @@ internal sealed class Succession
         var used = _replacedTimes
             .Where(time => !time.HasOwnBody && IsUsedByReplaced(time) && !BusinessDays.IsExtra(time))
             .Select(static time => time.ScheduledMs)
-            .Concat(_replacedSettled?.Between(1, _nowMs).Take(MaxCompared) ?? []);
+            .Concat(_replacedSettled.Between(1, _nowMs).Take(MaxCompared));
         return
         [
             .. from times in used.Where(BusinessDays.IsOfCron).GroupBy(zone.DateOf)
@@ -266,7 +259,7 @@ internal sealed class Succession
     /// </summary>
     private TaskRecord TakeSettled(TaskRecord restored, List<long> otherHours)
     {
-        if (_replacedSettled is not null && SettledRules.AreKeptBy(restored))
+        if (SettledRules.AreKeptBy(restored))
         {
             var times = SettledRules.Of(restored, [restored]).ToDraft();
             times.TakeOver(_replacedSettled);

@@ -8,8 +8,7 @@ namespace XCron.Daemon.State.Commands;
 
 /// <summary>
 /// Applies the import command of 0.2, which carries only a part of a task's state. It converts each task, and
-/// <see cref="RestoreHandler"/> adds it. Old logs have this command, and nodes propose it while the cluster has the
-/// version 0.2. So its rules must not change.
+/// <see cref="RestoreHandler"/> adds it. Old logs have this command, so its rules must not change.
 /// </summary>
 internal static class ImportHandler
 {
@@ -19,33 +18,6 @@ internal static class ImportHandler
         foreach (var task in command.Tasks.Select(MessageOf))
             result.Codes.Add(IsAllowed(task) ? RestoreHandler.Restore(tables, task) : ResultCode.Invalid);
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
-    }
-
-    /// <summary>
-    /// Converts an item of a backup for this command. Null if the command would refuse it or lose a part.
-    /// </summary>
-    public static ImportTask? TaskOf(RestoreItem item)
-    {
-        if (item.Task is not { } whole || !IsAllowed(whole))
-            return null;
-        var task = new ImportTask
-        {
-            TaskId = whole.TaskId,
-            CreateTimeMs = whole.CreateTimeMs,
-            Definition = whole.Definition,
-            Paused = whole.Phase == (int)TaskPhase.Paused,
-            NextDueMs = whole.NextDueMs,
-            NextDelayMs = whole.NextDelayMs,
-            QueuedDueMs = whole.QueuedDueMs,
-            RunSequence = whole.RunSequence,
-            RunCount = whole.RunCount,
-            FailCount = whole.FailCount,
-            RunsByHand = whole.RunsByHand,
-            OpenRuns = { RestoredTask.OpenRunsOf(whole).Select(RunOf) },
-        };
-
-        // Converting the task back shows whether anything was lost.
-        return MessageOf(task).Equals(whole) ? task : null;
     }
 
     /// <summary>
@@ -94,22 +66,5 @@ internal static class ImportHandler
         if (run.HasBody)
             message.Body = run.Body;
         return message;
-    }
-
-    private static ImportRun RunOf(OpenRunMessage message)
-    {
-        var run = new ImportRun
-        {
-            Sequence = message.Sequence,
-            ScheduledMs = message.ScheduledMs,
-            DelayMs = message.DelayMs,
-            Attempt = message.Attempt,
-            Failures = message.Failures,
-            RetryAtMs = message.RetryAtMs,
-            ByHand = message.ByHand,
-        };
-        if (message.HasBody)
-            run.Body = message.Body;
-        return run;
     }
 }

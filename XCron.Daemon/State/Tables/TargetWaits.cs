@@ -1,4 +1,3 @@
-using XCron.Daemon.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -12,15 +11,6 @@ internal sealed class TargetWaits
 {
     public const int MaxWaits = 1024;
 
-    /// <summary>
-    /// A member with the release 0.7 stores this in place of a queue name while it holds runs back from an endpoint in
-    /// trouble. The host of such a wait is the hash of the endpoint.
-    /// </summary>
-    private const string EndpointMarker = "*";
-
-    /// <summary>The wait for an endpoint counts for this long after it was last renewed.</summary>
-    private const long EndpointWaitLastsMs = 20_000;
-
     // Volatile: the applier replaces the array, and the firing loops read it.
     private volatile TargetWait[] _waits = [];
 
@@ -29,14 +19,6 @@ internal sealed class TargetWaits
 
     public TargetWait? Find(uint host, string queue) =>
         Array.FindLast(_waits, wait => wait.Host == host && wait.Queue == queue);
-
-    /// <summary>The <see cref="EndpointUrl"/> hashes at which members with 0.7 hold first attempts back.</summary>
-    public HashSet<uint> EndpointsHeldBy07(long nowMs) =>
-    [
-        .. from wait in _waits
-           where wait.Queue == EndpointMarker && wait.UntilMs >= nowMs - EndpointWaitLastsMs
-           select wait.Host,
-    ];
 
     /// <summary>
     /// Stores waits. Each replaces the earlier wait for its target. Only the latest targets are kept.

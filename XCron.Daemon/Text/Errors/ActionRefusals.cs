@@ -178,8 +178,6 @@ internal static class ActionRefusals
         "任务按顺序执行，而前面的步骤尚未成功；它成功后会启动这一步。如果已手工完成那一步，"
         + "请忽略它并选择继续执行后续任务");
 
-    public static readonly Wording RunWithBody = new("a run with a body", "自带请求体的执行");
-
     public static Wording TimeToCome(object? time, object? now) =>
         new("scheduled_time is {0}; must not be later than now, {1}", "计划时间（{0}）不能晚于现在（{1}）", time, now);
 
@@ -331,9 +329,6 @@ internal static class ActionRefusals
 
     public static readonly Wording PauseInstead =
         new("the task has no done_within, so pause it to leave out a run", "任务没有完成时限，要略过执行请暂停任务");
-
-    public static readonly Wording DismissingUnwatched =
-        new("dismissing a run without done_within", "忽略没有完成时限的执行");
 
     public static Wording TooManyListed(object? max) => new(
         "the task lists {0} runs, which is the limit; use until",

@@ -197,13 +197,10 @@ internal static class ChangeWarnings
         "任务链中等待的执行仍会{0}发送：{1}。如不需要，请取消。",
         isPaused ? new Wording(" when the task is resumed", "在任务恢复后") : "", runs);
 
-    public static Wording KeepsOldBody(object? time, bool isUpgraded, object? run) => new(
-        "The run of {0} has begun, and its attempts keep sending the old body. To send the new one{1}: xcron retry "
-        + "{2}",
-        "{0} 的执行已经开始，它的各次尝试仍发送旧的请求体。要发送新的{1}：xcron retry {2}",
-        time,
-        isUpgraded ? "" : new Wording(" once all nodes have xcron 0.6", "（须所有节点都升级到 xcron 0.6）"),
-        run);
+    public static Wording KeepsOldBody(object? time, object? run) => new(
+        "The run of {0} has begun, and its attempts keep sending the old body. To send the new one: xcron retry {1}",
+        "{0} 的执行已经开始，它的各次尝试仍发送旧的请求体。要发送新的：xcron retry {1}",
+        time, run);
 
     public static readonly Wording OtherFollowers = new("other followers", "其他后续任务");
 

@@ -125,7 +125,10 @@ internal static class NodeRefusals
         "no leader or no majority within request_timeout; nothing was written, try again",
         "领导者或多数节点未能及时响应，没有写入任何内容，请重试");
 
-    public static readonly Wording ThisRequest = new("this request", "此请求");
+    public static Wording BelowFloor(object? obstacle) => new(
+        "this node waits for the upgrade of the others: {0}. Nothing was written",
+        "此节点在等待其他节点升级⟦（{0}）⟧，没有写入任何内容",
+        obstacle);
 
     public static Wording UpgradePending(object? what, object? version, object? obstacle) => new(
         "{0} needs xcron {1} on every node, but {2}",

@@ -1,5 +1,4 @@
 using System.Net;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.State;
@@ -269,16 +268,6 @@ internal sealed class ApplyTests
         var shrunk = await host.PostAsync("/xcron/apply", Request(Prune, Item("a", "0 2 * * *")));
 
         Assert.That((grown.Code, ChangesOf(shrunk.Data)), Is.EqualTo((1051, "update a format; delete b")));
-    }
-
-    [TestCase("apply", """{"set": "pay", "dry_run": true}""")]
-    [TestCase("changeTasks", """{"action": "pause", "type": 1, "dry_run": true}""")]
-    public async Task A_cluster_with_an_old_node_names_it(string call, string body)
-    {
-        var answer = await new ApiHost(state: ApiHost.NewState(ClusterVersion.V02)).PostAsync($"/xcron/{call}", body);
-
-        Assert.That(answer.Code, Is.EqualTo(1040));
-        Assert.That(answer.Message, Does.Contain(ApiHost.OldNode));
     }
 
     [Test]

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Proto.Tasks;
@@ -68,7 +68,7 @@ internal sealed class AcceptedIsRestoredTests
     [Test]
     public async Task Long_header_names_are_restored_also_as_0_4_wrote_them([Values] bool isOf04)
     {
-        using var world = new JobWorld(ClusterVersion.V04);
+        using var world = new JobWorld();
         var headers = Enumerable.Range(0, 64).Select(static number => $"\"{new string('+', 200)}{number}\":\"\"");
         await world.DoAsync("createTask", $$"""
             {"type":1,"name":"a","format":"@daily",
@@ -76,12 +76,13 @@ internal sealed class AcceptedIsRestoredTests
             """);
         await world.DoAsync("deleteTask", """{"name":"a"}""");
         var backup = await world.BackupAsync();
+        if (isOf04)
+            backup = Regex.Replace(backup, ",\"stored_values\":\"[^\"]*\"", "").Replace("+", @"\\u002B");
         var host = new ApiHost(state: new SchedulerState());
 
-        var import = await host.PostAsync("/xcron/import", isOf04 ? backup.Replace("+", @"\\u002B") : backup);
+        var import = await host.PostAsync("/xcron/import", backup);
 
         Assert.That(import.Code, Is.Zero, import.Text);
-        Assert.That(backup, Has.Length.LessThan(64 * 1024).And.Not.Contain("stored_values"), "0.4 reads it");
         Assert.That(
             (await host.GetAsync("/xcron/listChanges")).Data.ToString(),
             Is.EqualTo((await world.GetAsync("listChanges")).ToString()));
@@ -90,17 +91,20 @@ internal sealed class AcceptedIsRestoredTests
     [Test]
     public async Task An_expect_with_line_breaks_is_restored_also_as_0_4_wrote_it([Values] bool isOf04)
     {
-        using var world = new JobWorld(ClusterVersion.V04);
+        using var world = new JobWorld();
         await world.DoAsync("createTask", """
             {"type":2,"format":"+1h","callback":{"url":"http://a","expect":{"a":
             {"b":1}}}}
             """.ReplaceLineEndings("\n"));
         var backup = await world.BackupAsync();
+        var of04 = Regex.Replace(
+            backup.Replace("\"timeout\"", "\"expect\":{\"a\":\n{\"b\":1}},\"timeout\""),
+            @",""expect_text"":""(\\.|[^""])*""",
+            "");
 
         var import = await new ApiHost(state: new SchedulerState())
-            .PostAsync("/xcron/import", isOf04 ? backup.Replace("\"a\": {", "\"a\":\n{") : backup);
+            .PostAsync("/xcron/import", isOf04 ? of04 : backup);
 
-        Assert.That(backup, Does.Contain("""{"a": {"b":1}}"""));
         Assert.That((import.Code, import.Data.GetProperty("created").GetInt32()), Is.EqualTo((0, 1)), import.Text);
     }
 

@@ -235,28 +235,6 @@ internal sealed class BackupTests
     }
 
     [Test]
-    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
-    public async Task Until_all_nodes_are_upgraded_only_what_0_2_can_store_is_imported()
-    {
-        var state = ApiHost.NewState(ClusterVersion.V02);
-        var mixed = new ApiHost(state: state);
-        var unsent = Line(2, "b")[..^1]
-            + ""","run_sequence":1,"open_runs":[{"run_sequence":1,"scheduled_time":"9","attempt":1,"unsent":true}]}""";
-
-        var backup = await mixed.PostAsync(Import, await _old.Host.SaveAsync("backup"));
-        var export = await mixed.PostAsync(Import, $"{Line(1, "a")}\n{unsent}");
-
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That((backup.Code, export.Code), Is.EqualTo((1040, 1040)));
-            Assert.That(backup.Message, Does.Contain(ApiHost.OldNode));
-            Assert.That(export.Message, Does.Contain("line 2").And.Contain(ApiHost.OldNode));
-            Assert.That(TaskCommand.Parser.ParseFrom(mixed.Replica.Proposed.Single()).Import, Is.Not.Null);
-            Assert.That(await mixed.SaveAsync("backup"), Does.EndWith("\"tasks\":1}\n"));
-        }
-    }
-
-    [Test]
     public async Task A_backup_is_of_one_moment_while_commands_are_applied()
     {
         // Each entry adds a queue and its two tasks, so in every state there are twice as many tasks as queues.

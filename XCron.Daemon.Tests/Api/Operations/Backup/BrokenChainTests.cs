@@ -49,8 +49,8 @@ internal sealed class BrokenChainTests
         await host.PostAsync($"/xcron/{call}", body);
         var loaded = await ReloadAsync(state);
 
-        StateFixture.Apply(state, 100, TaskCommands.EncodeRaise());
-        StateFixture.Apply(loaded, 100, TaskCommands.EncodeRaise());
+        StateFixture.Apply(state, 100, TaskCommands.EncodeRaise(ClusterVersions.Newest));
+        StateFixture.Apply(loaded, 100, TaskCommands.EncodeRaise(ClusterVersions.Newest));
 
         await AssertWholeAsync(state, host);
         Assert.That(loaded.StateHash(), Is.EqualTo(state.StateHash()));
@@ -75,7 +75,7 @@ internal sealed class BrokenChainTests
     {
         var (state, host) = await BreakAsync(ClusterVersion.V03);
         await host.PostAsync("/xcron/createTask", TaskOf("pay/settle", "@after pay/send"));
-        StateFixture.Apply(state, 100, TaskCommands.EncodeRaise());
+        StateFixture.Apply(state, 100, TaskCommands.EncodeRaise(ClusterVersions.Newest));
         string SetOf(string format) =>
             $$"""{"set": "x", "tasks": [{{TaskOf("a", format)}}, {{TaskOf("b", "@after a")}}]}""";
         await host.PostAsync("/xcron/apply", SetOf("@daily"));

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 
 namespace XCron.Daemon.Tests.Api.Operations.Calendars;
@@ -168,16 +167,6 @@ internal sealed class CalendarEndpointsTests
         Assert.That(
             task.GetProperty("description").GetString(),
             Is.EqualTo(data.GetProperty("description").GetString()).And.Contains("working day"));
-    }
-
-    [Test]
-    public async Task A_cluster_with_an_old_node_takes_no_calendar()
-    {
-        var old = new ApiHost(state: ApiHost.NewState(ClusterVersion.V02));
-
-        var answer = await old.PostAsync("/xcron/setCalendar", Autumn);
-
-        Assert.That(answer.Code, Is.EqualTo(1040));
     }
 
     private static void AssertIs(JsonElement actual, string expected) =>

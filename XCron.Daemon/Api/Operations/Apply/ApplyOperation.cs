@@ -58,9 +58,7 @@ internal sealed class ApplyOperation(
     public async ValueTask<ApiResult<ApplyResponse>> RunAsync(ApplyRequest request, ICaller caller)
     {
         caller.Audit?.Purpose = $"set {request.Set}";
-        var error = state.Guard?.RefuseName("set", request.Set)
-            ?? await state.RefuseUntilUpgradedAsync(Rule.Batches, "apply", caller.Aborted);
-        if (error is not null)
+        if (state.Guard?.RefuseName("set", request.Set) is { } error)
             return error;
 
         var start = state.Time.GetTimestamp();
@@ -121,11 +119,7 @@ internal sealed class ApplyOperation(
         if (noMemory is not null)
             return noMemory;
         if (request.IsDryRun)
-        {
-            if (await state.RefuseIfTooNewAsync(command) is { } tooOld)
-                return tooOld;
             return response with { Plan = fingerprint };
-        }
 
         var outcome = await state.Replica.ProposeAsync(command);
         if (outcome is not ProposeOutcome.Applied applied)

@@ -268,9 +268,8 @@ internal sealed class ApplyTaskPlanner
             _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, null));
         }
 
-        // A new task stores its renamed_from, so that a later restore finds it under the name that the backup has. The
-        // field has nothing to do with settled times, but came with the same cluster version.
-        if (record is null && _state.Version.Has(Rule.SettledTimes))
+        // A new task stores its renamed_from, so that a later restore finds it under the name that the backup has.
+        if (record is null)
             planned.Steps[0].Create.Tasks[0].FormerName = read.RenamedFrom;
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
         if (TaskWarnings.OfEnd(planned.After!, _nowMs) is { } ended)

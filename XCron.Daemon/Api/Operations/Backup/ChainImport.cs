@@ -269,16 +269,9 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// <summary>Finds a task by its name in the file, even if the cluster has it under another name.</summary>
     private TaskRecord? FindInCluster(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
 
-    /// <summary>
-    /// Makes the log refuse the command if this task of the cluster has changed in the meantime. Older cluster versions
-    /// do not know this check. They allow no replacing either, and a follower joins its predecessor unchecked.
-    /// </summary>
-    private void Expect(Restore command, TaskRecord task, bool isReplaced)
-    {
-        var expected = new ExpectedTask { TaskId = task.Id.Value, Revision = task.Revision, Replace = isReplaced };
-        if (state.Tasks.Version.Has(Rule.ReplacingRestores))
-            command.Expected.Add(expected);
-    }
+    /// <summary>Makes the log refuse the command if this task of the cluster has changed in the meantime.</summary>
+    private static void Expect(Restore command, TaskRecord task, bool isReplaced) => command.Expected.Add(
+        new ExpectedTask { TaskId = task.Id.Value, Revision = task.Revision, Replace = isReplaced });
 
     /// <summary>The task, then its predecessor in the cluster, and so on up to the first task of the chain.</summary>
     private List<TaskRecord> WithPredecessors(TaskRecord task)

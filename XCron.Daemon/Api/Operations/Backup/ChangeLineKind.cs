@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
 /// An entry of the <see cref="Journal"/> in a backup. The line has the values before and after the change twice: as
-/// JSON for people and older releases, and in stored_values in the compact form that the journal keeps.
+/// JSON for people, and in stored_values in the compact form that the journal keeps.
 /// </summary>
 internal sealed class ChangeLineKind : ILineKind
 {
@@ -60,7 +60,6 @@ internal sealed class ChangeLineKind : ILineKind
         .Object(Name, Entry, line => line.Change.Entry, (line, value) => line.Change.Entry = value).Required()
             .Doc("An entry of the journal. ")
         .Text("stored_values", AnyLength, line => line.Stored, (line, text) => line.Stored = text)
-            .Since(BackupLines.VersionOf04 + 1)
             .Doc("before and after in the short form that xcron stores. It is ignored if it differs from them.")
         .Flag("after_forgotten", line => line.Change.HasForgotten, (line, value) => line.Change.HasForgotten = value)
             .Doc("Only with the oldest entry: whether there were changes before it.")
@@ -179,7 +178,7 @@ internal sealed class ChangeLineKind : ILineKind
         }
     }
 
-    /// <summary>Escapes little, so that the values stay below the 65,536 characters that 0.4 reads.</summary>
+    /// <summary>Escapes little, so that people can read the values.</summary>
     private static ByteString JsonOf(Dictionary<string, RawJson> values)
     {
         var members = values.Select(static one =>

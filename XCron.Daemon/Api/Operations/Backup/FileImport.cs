@@ -6,8 +6,6 @@ using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.Planning.Compatibility;
-using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
@@ -25,9 +23,6 @@ internal sealed class FileImport(
 {
     private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
 
-    private const string JournalLeftOut =
-        "The journal of the backup is left out, because this cluster has tasks, and not every node has xcron 0.5.";
-
     private static readonly ApiError MayLackOthers = ApiError.BadRequest(
         "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
 
@@ -44,12 +39,6 @@ internal sealed class FileImport(
         NowMs = state.NowMs,
     };
 
-    // Whether the journal of a backup is imported. A member older than 0.5 cannot merge two journals: it drops an
-    // imported entry if its own journal has one at the same position. So until then, only a cluster without tasks takes
-    // it.
-    private readonly bool _takesJournal =
-        state.Tasks.Version.Has(Rule.ReplacingRestores) || state.Tasks.Counters.Tasks == 0;
-
     // How many lines of each kind the current backup has had. Null outside of a backup. A file can have several.
     private BackupFormat.LastLine? _backupCounts;
 
@@ -59,9 +48,6 @@ internal sealed class FileImport(
 
     // The clusters that still counted as lost when the backup was written. This backup does not bring their tasks back.
     private string[] _stillLost = [];
-
-    // The one attempt to raise the cluster version, once a line has needed it. Its result is the error, or null.
-    private Task<ApiError?>? _upgrade;
 
     private ChainImport Chains =>
         field ??= new(state, target, _batch, report) { Pause = options.Replaces ? options.Pause : null };
@@ -113,9 +99,7 @@ internal sealed class FileImport(
         if (state.Tasks.Start.IsRestored || backupMs >= state.Tasks.Start.BeganMs)
             return;
 
-        var settle = new SettleLoss();
-        if (state.Tasks.Version.Has(Rule.SeveralLosses))
-            settle.Backup = new() { TimeMs = backupMs, Lost = { _stillLost } };
+        var settle = new SettleLoss { Backup = new() { TimeMs = backupMs, Lost = { _stillLost } } };
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = settle }.ToByteArray());
         if (WriteOutcome.Of(outcome) is not null)
             report.Warn("All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.");
@@ -128,7 +112,7 @@ internal sealed class FileImport(
             await using var text = await ImportText.OpenAsync(file, cancellationToken);
             using var lines = new LineReader(text, _maxLineBytes);
             while (!report.HasStopped && await lines.NextAsync(cancellationToken) is { } line)
-                await ImportLineAsync(line, cancellationToken);
+                await ImportLineAsync(line);
             var lacksLastLine = _backupCounts is not null;
             if (lacksLastLine)
             {
@@ -145,7 +129,7 @@ internal sealed class FileImport(
         }
     }
 
-    private async ValueTask ImportLineAsync(LineReader.Line line, CancellationToken cancellationToken)
+    private async ValueTask ImportLineAsync(LineReader.Line line)
     {
         report.CountLine();
         _isCutOff |= line.IsCutOff;
@@ -153,10 +137,10 @@ internal sealed class FileImport(
         var error = key switch
         {
             _ when line.IsCutOff => ApiError.BadRequest("the file is cut off in this line, which is not JSON"),
-            BackupLines.FirstKey => await BeginBackupAsync(line, cancellationToken),
+            BackupLines.FirstKey => await BeginBackupAsync(line),
             BackupLines.LastKey => EndBackup(line),
             BackupLines.ResponseKey => RefuseResponse(line),
-            _ => await AddAsync(KindOf(key), line, cancellationToken),
+            _ => await AddAsync(KindOf(key), line),
         };
         if (error is not null)
             report.Reject(line.Number, error);
@@ -169,8 +153,7 @@ internal sealed class FileImport(
 
     private static ILineKind KindOf(string key) => Array.Find(BackupFormat.Kinds, kind => kind.Key == key)!;
 
-    private async ValueTask<ApiError?> AddAsync(
-        ILineKind kind, LineReader.Line line, CancellationToken cancellationToken)
+    private async ValueTask<ApiError?> AddAsync(ILineKind kind, LineReader.Line line)
     {
         _backupCounts?[kind] += 1;
         if (line.IsTooLong)
@@ -179,12 +162,6 @@ internal sealed class FileImport(
                 ApiCode.TooLarge,
                 $"the line is too long; must have at most {_maxLineBytes} bytes, which follows from max_request_bytes "
                 + $"({settings.MaxRequestBytes})");
-        }
-
-        if (kind is ChangeLineKind && !_takesJournal)
-        {
-            report.Warn(JournalLeftOut);
-            return null;
         }
 
         var context = new LineContext(state.NowMs, settings, validator, IsBackup: _backupCounts is not null);
@@ -199,16 +176,6 @@ internal sealed class FileImport(
         item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
             return _batch.Needs.Keep(content, line.Number);
-        if (NeedsUpgrade(item, content.IsInChain))
-        {
-            _upgrade ??= AskForUpgradeAsync(cancellationToken);
-            var error = await _upgrade;
-
-            // Even after an error, this node may now know a newer version that is enough for the line.
-            if (error is not null && NeedsUpgrade(item, content.IsInChain))
-                return error;
-        }
-
         return await (item.Task is null
             ? _batch.AddAsync(kind, item, line.Number)
             : AddTaskAsync(content, line.Number));
@@ -328,24 +295,8 @@ internal sealed class FileImport(
         return deferred.Error;
     }
 
-    /// <summary>Whether the item has something that the cluster's present version does not allow.</summary>
-    private bool NeedsUpgrade(RestoreItem item, bool isInChain) => state.Tasks.Version switch
-    {
-        ClusterVersions.Newest => false,
-        ClusterVersion.V02 => isInChain || !LinesOf02.Include(item),
-        var version => !version.Knows(TaskCommands.EncodeRestore(new Restore { Items = { item } }))
-            || (item.Task is { } task && RestoredTask.Refusal(task, version) is not null),
-    };
-
-    /// <summary>
-    /// Afterwards this node knows the version of the cluster, even if it was behind. The error is only for the lines
-    /// that need more than that version.
-    /// </summary>
-    private Task<ApiError?> AskForUpgradeAsync(CancellationToken cancellationToken) =>
-        state.RefuseUntilUpgradedAsync(new Rule(ClusterVersions.Newest), "this line", cancellationToken);
-
     /// <summary>If the first line is wrong, the import stops, because the other lines could be misread.</summary>
-    private async Task<ApiError?> BeginBackupAsync(LineReader.Line line, CancellationToken cancellationToken)
+    private async Task<ApiError?> BeginBackupAsync(LineReader.Line line)
     {
         // If a backup is still open, it has ended without its last line.
         if (_backupCounts is not null)
@@ -359,7 +310,6 @@ internal sealed class FileImport(
                 + "of xcron that wrote it, or a later one");
         }
 
-        error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
         _backupCounts = error is null ? new() : null;
         _batch.MayUseAllSpareMemory = true;
         _batch.Namesakes.BackupMs = first.TimeMs;

@@ -48,11 +48,7 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
 
     public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command)
     {
-        // The version never falls. So if it still lacks backups, FileImport has let only plain tasks through.
-        var encoded = state.Tasks.Version.Has(Rule.Backups)
-            ? TaskCommands.EncodeRestore(command)
-            : TaskCommands.EncodeImport(command.Items.Select(static item => ImportHandler.TaskOf(item)!));
-        var outcome = await state.Replica.ProposeAsync(encoded);
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeRestore(command));
         return outcome is ProposeOutcome.Applied applied
             ? (TaskCommands.DecodeImported(applied.Result.Data.Span), null)
             : ([], WriteOutcome.Of(outcome));

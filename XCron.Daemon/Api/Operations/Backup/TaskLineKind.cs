@@ -241,7 +241,7 @@ internal sealed class TaskLine
             HasFollowers = record.Followers.Count > 0,
             State = record is { Phase: (int)TaskPhase.Scheduled, OpenRun: not null } ? "running" : Phases[record.Phase],
             BodyText = LineBody.NeedsText(body, writer.IsBackup) ? ByteString.CopyFrom(body) : null,
-            ExpectText = writer.Version > BackupLines.VersionOf04 ? LineDefinition.ExpectTextOf(record) : null,
+            ExpectText = writer.IsBackup ? LineDefinition.ExpectTextOf(record) : null,
         };
         line.OpenRuns.AddRange(RestoredTask.OpenRunsOf(record));
         if (record.Ledger is { } ledger)

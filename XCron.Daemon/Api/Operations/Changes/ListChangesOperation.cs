@@ -4,7 +4,6 @@ using System.Text;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -104,8 +103,7 @@ internal sealed class ListChangesOperation(StateAccess state)
         {
             Changes = changes,
             NextCursor = hasMore ? lastOrder.ToString(CultureInfo.InvariantCulture) : null,
-            Complete = state.Tasks.Version.Has(Rule.Journal)
-                && !mayHaveHiddenMatch && !names.Any(name => journal.MayLack(name, fromMs)),
+            Complete = !mayHaveHiddenMatch && !names.Any(name => journal.MayLack(name, fromMs)),
         };
     }
 

@@ -1,8 +1,6 @@
 using Google.Protobuf;
-using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.State;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -29,8 +27,6 @@ internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluste
 
     public async ValueTask<ApiResult<AcceptLossResponse>> RunAsync(Request request, ICaller caller)
     {
-        if (await state.RefuseUntilUpgradedAsync(Rule.KnownStart, "acceptLoss", caller.Aborted) is { } tooOld)
-            return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
         var response = new AcceptLossResponse { Cluster = request.Cluster };

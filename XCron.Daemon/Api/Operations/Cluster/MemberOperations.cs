@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
-using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Planning.Proposals;
@@ -18,7 +17,7 @@ namespace XCron.Daemon.Api.Operations.Cluster;
 /// make the change, and records the change in the journal with a separate command.
 /// </summary>
 internal sealed class MemberOperation(
-    StateAccess state, IClusterView cluster, ChangeMembers changeMembers, Func<bool> hasNote, MemberAction action)
+    StateAccess state, IClusterView cluster, ChangeMembers changeMembers, MemberAction action)
     : IBodyOperation<MemberBody, MemberChangeResponse>
 {
     private static readonly ObjectReader<MemberBody> Reader = MemberBody.NewReader();
@@ -45,10 +44,6 @@ internal sealed class MemberOperation(
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
     {
-        // The journal has entries about members, and so their notes, since the version that brought drains.
-        if (hasNote() && await state.RefuseUntilUpgradedAsync(Rule.DrainedNodes, "note", caller.Aborted) is { } tooOld)
-            return tooOld;
-
         var before = cluster.Read();
         var member = request.FindIn(before)?.Id;
 
@@ -94,12 +89,9 @@ internal sealed class MemberOperation(
         _ => throw new UnreachableException($"No answer: {answer}."),
     };
 
-    /// <summary>Returns false if the journal lacks the entry. A cluster that is too old for it needs none.</summary>
+    /// <summary>Returns false if the journal lacks the entry.</summary>
     private async Task<bool> TryRecordAsync(ChangeNode entry)
     {
-        if (!state.Tasks.Version.Has(Rule.DrainedNodes))
-            return true;
-
         var command = new TaskCommand { Node = entry }.ToByteArray();
         if (await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied)
             return true;
@@ -126,8 +118,6 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
     {
-        if (await state.RefuseUntilUpgradedAsync(Rule.DrainedNodes, "drainPeer", caller.Aborted) is { } tooOld)
-            return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
         var figures = cluster.Read();

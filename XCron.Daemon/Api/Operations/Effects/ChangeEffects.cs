@@ -62,8 +62,6 @@ internal sealed class ChangeEffects
     /// </summary>
     public bool AdvisesBackfills { get; init; } = true;
 
-    private bool KeepsDebts => _state.Tasks.Version.Has(Rule.FollowersKeepDebts);
-
     /// <summary>Returns the warnings for a request that changes one task.</summary>
     public static Wording[] OfOnly(StateAccess state, PlannedTask change)
     {
@@ -327,8 +325,7 @@ internal sealed class ChangeEffects
         if (kept is not null)
         {
             yield return ChangeWarnings.KeepsOldBody(
-                DebtCauses.Format(kept.ScheduledMs, zone), _state.Tasks.Version.Has(Rule.RetriesTakeNewBodies),
-                RunId.Format(before.Id, kept.Sequence));
+                DebtCauses.Format(kept.ScheduledMs, zone), RunId.Format(before.Id, kept.Sequence));
         }
     }
 
@@ -367,16 +364,12 @@ internal sealed class ChangeEffects
         var endsWatch = watch is { WithinMs: 0 };
         var keepsOnlyLatest = watch is { OnlyLatest: true };
         List<TaskRecord> concerned = endsWatch || keepsOnlyLatest ? WithFollowers(task) : [task];
-        var becomesFollower = !task.IsFollower && change.Definition.View.After is not null;
-
-        // Before 0.5, a task that becomes a follower loses its debts.
-        var getsNewLedger = change.IsNew || (becomesFollower && !KeepsDebts);
         var named = 0;
         var others = 0L;
         foreach (var step in concerned)
         {
             var owed = new RecordAccount(step).DebtCount;
-            var losesAll = endsWatch || (getsNewLedger && step.Id == task.Id);
+            var losesAll = endsWatch || (change.IsNew && step.Id == task.Id);
             if (!losesAll && !keepsOnlyLatest)
                 continue;
             var ended = losesAll ? owed : owed - 1;
@@ -403,13 +396,7 @@ internal sealed class ChangeEffects
         return found;
     }
 
-    private bool InheritsWatch(TaskRecord follower)
-    {
-        if (!follower.IsWatched || _changed.Contains(follower.Id))
-            return false;
-
-        // A follower that the request changes later is judged at that change. But before 0.5, it loses its
-        // debts now, even if the later change takes it out of the chain.
-        return !KeepsDebts || _findChanged(follower.Definition.Name) is null;
-    }
+    /// <summary>A follower that the request changes later is judged at that change.</summary>
+    private bool InheritsWatch(TaskRecord follower) =>
+        follower.IsWatched && !_changed.Contains(follower.Id) && _findChanged(follower.Definition.Name) is null;
 }

@@ -91,8 +91,6 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
     {
         if (!request.IsDryRun)
             caller.Audit?.AddTask(request.Key, state.Tasks);
-        if (await state.RefuseUntilUpgradedAsync(Rule.Backfills, "backfill", caller.Aborted) is { } tooOld)
-            return tooOld;
         request.Language = caller.Audience.Language;
         return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
     }

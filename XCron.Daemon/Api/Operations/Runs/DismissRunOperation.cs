@@ -183,12 +183,6 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
 
-        // Dismissing the runs of such a task needs a newer cluster version. If the task has had no failure, an upgrade
-        // would not help, so the error does not ask for one.
-        if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
-            Rule.StoredDismissals, ActionRefusals.DismissingUnwatched, aborted) is { } tooOld)
-            return task.HasAnyFailure ? tooOld : state.ErrorOf(ResultCode.NotWatched, request.Key)!;
-
         var wish = new DismissalWish(request.ScheduledMs, request.UntilMs)
         {
             Skips = request.Skips, RunsFollowers = request.Followers == Run,

@@ -132,9 +132,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     {
         if (_task.Runs.OfBackfill is { } run && Covers(run.ScheduledMs))
         {
-            if (run.IsUnderWay && !_task.Ordering.DismissalStopsSending)
-                return InProgress(run.Sequence);
-            return state.Tasks.Version.Has(Rule.StepsDoneByHand) ? null : InBackfill;
+            return run.IsUnderWay && !_task.Ordering.DismissalStopsSending ? InProgress(run.Sequence) : null;
         }
 
         return HasBackfillReachedTask() || _task.Followers.IsEmpty ? null : InBackfill;

@@ -1,7 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -60,21 +59,19 @@ internal sealed class DismissalPlan
             RunsFollowers = wish.RunsFollowers,
         };
         Check = new DismissalCheck(state, account, Command);
-        if (state.Tasks.Version.Has(Rule.TimesInOrder))
-        {
-            // With in_order, a full ledger lists only the oldest debts. The dismissal makes room in it, so the next
-            // times must be listed at once.
-            Command.NextOwedMs = task.Ordering.ListsOldestDebts ? AtOnceMs : NextDueAfter(nowMs);
-            Command.ExpireAtMs = settings.ExpireAtMs(nowMs);
 
-            // Ahead says that the schedule has not reached the dismissed time, so the log must first make it a debt.
-            Command.Ahead = foundMs is not null && Check.IsAhead(wish.Skips);
-        }
+        // With in_order, a full ledger lists only the oldest debts. The dismissal makes room in it, so the next
+        // times must be listed at once.
+        Command.NextOwedMs = task.Ordering.ListsOldestDebts ? AtOnceMs : NextDueAfter(nowMs);
+        Command.ExpireAtMs = settings.ExpireAtMs(nowMs);
+
+        // Ahead says that the schedule has not reached the dismissed time, so the log must first make it a debt.
+        Command.Ahead = foundMs is not null && Check.IsAhead(wish.Skips);
 
         // A new until also replaces an earlier until that reaches into the future. The command lists the future times
         // that are dismissed from now on, because some followers owe them.
         var changesFutureTimes = Command.UntilMs != 0 && Math.Max(Command.UntilMs, account.DismissedUntilMs) > nowMs;
-        if (changesFutureTimes && state.Tasks.Version.Has(Rule.OwedComingTimes))
+        if (changesFutureTimes)
             Command.Coming = DebtPlanner.NameComing(task, _due, nowMs, Command.UntilMs);
 
         var skipsUnknownTime = foundMs is null && wish is { Skips: true, UntilMs: 0 };

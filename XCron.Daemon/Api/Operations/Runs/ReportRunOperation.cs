@@ -63,14 +63,6 @@ internal sealed class ReportRunOperation(
         report.ExpireAtMs = settings.ExpireAtMs(report.NowMs);
         throttle.AddWaitingDetails(report);
 
-        // An older cluster cannot store the worker and the log. A report must never be refused for that, so they are
-        // dropped.
-        if (!state.Tasks.Version.Has(Rule.RunDetails))
-        {
-            report.ClearWorker();
-            report.ClearLog();
-        }
-
         // A report that changes nothing is not written. But this node may be behind, and not know the run yet. So it
         // catches up and judges again before it believes that.
         var (code, after) = Judge(report);

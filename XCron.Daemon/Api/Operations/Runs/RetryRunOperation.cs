@@ -75,8 +75,6 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(Request request, ICaller caller)
     {
         caller.Audit?.AddTask(request.Key, state.Tasks);
-        if (await state.RefuseUntilUpgradedAsync(Rule.RetriesById, "retryRun", caller.Aborted) is { } tooOld)
-            return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
         if (request.Key.FindIn(state.Tasks) is not { } task)

@@ -2,7 +2,6 @@ using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Warnings;
-using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
@@ -36,9 +35,6 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         if (!request.KeepsIds
             && caller.Role.Lacks(ApiRole.Write, ActionRefusals.RetryWithNewIds(RunFilter.SameId)) is { } notAllowed)
             return notAllowed;
-        if (request.KeepsIds
-            && await state.RefuseUntilUpgradedAsync(Rule.RetriesById, RunFilter.SameId, caller.Aborted) is { } tooOld)
-            return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
         // After a restart, the recent runs are read from the state in the background.

@@ -85,10 +85,6 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     {
         var key = request.Key;
         var body = request.Body;
-        if (!body.IsEmpty
-            && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, ActionRefusals.RunWithBody, caller.Aborted)
-                is { } tooOld)
-            return tooOld;
 
         // The verdict on a past time needs the current state of that time and of its day.
         if ((request.HasTime || request.Repeats) && !await state.Replica.ReadBarrierAsync(caller.Aborted))
@@ -103,7 +99,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         if (task is not null && request.HasTime && SettledRules.AreKeptBy(task))
         {
             var times = new ScheduledTimes(state, state.AccountOf(task));
-            isExtra = state.Tasks.Version.Has(Rule.SettledTimes) && IsUnknownTime(times, request.ScheduledMs);
+            isExtra = IsUnknownTime(times, request.ScheduledMs);
 
             // If Monday has its run at another hour, the request is about that run.
             request.ScheduledMs = times.OfSameDay(request.ScheduledMs);

@@ -1,7 +1,6 @@
 using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Requests;
-using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
@@ -89,18 +88,6 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         if (request.Action == BulkAction.Delete
             && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
             return refusal;
-
-        // Each action needs a cluster version, for which one of that version's rules stands here. The end of a pause
-        // came with the same version as backfills.
-        var (rule, what) = request switch
-        {
-            { Action: BulkAction.Retry } => (Rule.RetriesById, "retry"),
-            { Action: BulkAction.Dismiss } => (Rule.StoredDismissals, "dismiss"),
-            { UntilMs: not 0 } => (Rule.Backfills, "until"),
-            _ => (Rule.Batches, "changeTasks"),
-        };
-        if (await state.RefuseUntilUpgradedAsync(rule, what, caller.Aborted) is { } tooOld)
-            return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
 

@@ -65,7 +65,7 @@ internal sealed class CreateFlow(
         {
             audit?.AddCreates(command);
             var (outcomes, error) = isDryRun
-                ? await JudgeAsync([.. command])
+                ? new[] { Judge(TaskCommand.Parser.ParseFrom(command.AsSpan()).Create.Tasks[0]) }
                 : OutcomesOf(await state.Replica.ProposeAsync(command), batch);
             batch.Memory.ReleaseAll();
             if (error is not null)
@@ -92,11 +92,6 @@ internal sealed class CreateFlow(
     }
 
     /// <summary>For a dry run: the outcome that the log would give.</summary>
-    private async Task<ApiResult<CreateOutcome[]>> JudgeAsync(byte[] command) =>
-        await state.RefuseIfTooNewAsync(command) is { } refusal
-            ? refusal
-            : new[] { Judge(TaskCommand.Parser.ParseFrom(command).Create.Tasks[0]) };
-
     private CreateOutcome Judge(CreateTask task)
     {
         var entry = new CreateEntry

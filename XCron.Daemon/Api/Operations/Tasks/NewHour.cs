@@ -2,7 +2,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
@@ -56,7 +55,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
 
         // The new due time depends on which day has run last. KeepsDay makes a batch refuse the update if the task uses
         // another due time before the update is applied.
-        update.KeepsDay = isNewHour && state.Version.Has(Rule.KeptDays);
+        update.KeepsDay = isNewHour;
 
         // The three cases: the calendar changes, the task has no calendar, or it keeps its calendar.
         if (after.Definition.Calendar != record.Definition.Calendar)
@@ -118,7 +117,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
             // The new hour has passed, but today's run is still to come at the old hour. So it stays there.
             update.NextDueMs = oldTask.NextDueMs;
             update.NextDelayMs = oldTask.NextDelayMs;
-            update.KeepsDay = state.Version.Has(Rule.KeptDays);
+            update.KeepsDay = true;
 
             // The new plan must begin before today's new hour, or today would not be part of it. The hash 0 makes the
             // owner plan again.

@@ -66,15 +66,10 @@ internal sealed class TaskReplacement(
             return OfUnchanged(planned!);
 
         var effects = ChangeEffects.OfOnly(state, planned!);
-        var command = TaskCommands.EncodeBatch(batch);
         if (isDryRun)
-        {
-            return await state.RefuseIfTooNewAsync(command) is { } tooOld
-                ? tooOld
-                : OfChanged(planned!, default, effects) with { Changes = TaskDifference.OfOnly(planned!) };
-        }
+            return OfChanged(planned!, default, effects) with { Changes = TaskDifference.OfOnly(planned!) };
 
-        var outcome = await state.Replica.ProposeAsync(command);
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(batch));
         var mayBeApplied = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown;
         if (planned!.Before is { } before && mayBeApplied)
             audit?.AddUpdate(before, planned.Definition.Memory);
@@ -98,9 +93,7 @@ internal sealed class TaskReplacement(
         if (planned.Steps.Count == 0)
             return (planned, null, null);
 
-        // The other tasks of a createTasks are written by now. So a missing upgrade is an error of this task alone.
-        var refusal = memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, planned.Before, planned.Definition.Span))
-            ?? await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None);
+        var refusal = memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, planned.Before, planned.Definition.Span));
         var batch = new Batch
         {
             Atomic = true, Steps = { planned.Steps }, Expected = { Expectations.OfTask(name, planned.Before) },

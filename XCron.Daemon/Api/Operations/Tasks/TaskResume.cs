@@ -1,7 +1,6 @@
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
@@ -118,19 +117,13 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             && planner.PlanQueued(new(), record, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
             runsNowMs = record.QueuedDueMs;
 
-        // A cluster of version 0.3 has no rows of missed times. There, the resume handles only misfire = skip, and
-        // leaves the other settings to the owner.
-        var hasRows = state.Tasks.Version.Has(Rule.RowsOfMissedTimes);
-        if (missed is not null && (hasRows || terms.Misfire == Misfire.Skip))
+        if (missed is not null)
         {
             var due = DuePlanner.DueTimesOf(record, terms, schedule);
             ReplaceDue(resume, due, missed.LastMs, settings);
             resume.Plan = calendar?.Use(record.Plan!, missed.LastMs);
             resume.Owed = DebtPlanner.NamePassed(record, due, missed.LastMs, missed.LastMs);
-            if (hasRows)
-                resume.Skipped = missed;
-            else
-                resume.Missed = missed.Count;
+            resume.Skipped = missed;
         }
 
         return new(resume, missed?.Count ?? 0, MayStart(record, state) ? runsNowMs : 0);

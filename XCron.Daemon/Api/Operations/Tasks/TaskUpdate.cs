@@ -5,7 +5,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
@@ -150,9 +149,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         else if (change.MovesRuns)
             SetDue(update, in task, record, change.HasSameTimes);
 
-        // 2. The times of the old schedule that are due and have not started. An older cluster cannot record them as
-        // skipped, and there the command has no NowMs. A task with done_within needs a newer cluster anyway.
-        if (!task.IsOneShot && (tasks.Version.Has(Rule.RowsOfMissedTimes) || task.IsSet(TaskFields.DoneWithin)))
+        // 2. The times of the old schedule that are due and have not started.
+        if (!task.IsOneShot)
         {
             update.NowMs = nowMs;
             var staysAtSameTime = change.KeepsDue || (change.HasSameTimes && update.NextDueMs == record.NextDueMs);
@@ -169,7 +167,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
             return error;
 
         // 4. The future times that a person has already dismissed.
-        if (update.ReplacesDue && tasks.Version.Has(Rule.OwedComingTimes))
+        if (update.ReplacesDue)
             update.Coming = ComingAfter(update, record, nowMs);
         return null;
     }

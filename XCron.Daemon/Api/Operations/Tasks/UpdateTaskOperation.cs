@@ -112,8 +112,7 @@ internal sealed class UpdateTaskOperation(
     {
         var record = planned.Before!;
         var update = planned.Steps[0].Update;
-        var error = state.Guard?.RefuseTask(update.Definition.Span, record.Definition)
-            ?? await state.RefuseIfTooNewAsync(TaskCommands.EncodeUpdate(update));
+        var error = state.Guard?.RefuseTask(update.Definition.Span, record.Definition);
         if (error is null && UpdateTaskHandler.Refuse(state.Tasks, record, update, state.Tasks.Order) is { } refusal)
         {
             error = state.ErrorOf(

@@ -71,7 +71,7 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     public IEnumerable<Incident> OpenIncidents => all.OpenIncidents
         .Select(incident => incident.IsOfTask() && Find(new((long)incident.Subject)) is not null
             ? incident
-            : incident.ForTeam(guard.Prefix, all.Version))
+            : incident.ForTeams())
         .OfType<Incident>();
 
     public bool IsEmpty => Refuse<bool>();

@@ -2,9 +2,7 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning;
-using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
@@ -54,18 +52,12 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
 
-    private long DefaultRetryForMs =>
-        settings.DefaultRetryFor != TimeSpan.Zero && state.Tasks.Version.Has(Rule.RetryWindows)
-            ? (long)settings.DefaultRetryFor.TotalMilliseconds
-            : 0;
-
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
         Complete(ref task, nowMs)
         ?? CheckNewFormat(in task)
         ?? CheckNewZone(in task)
-        ?? state.Guard?.RefuseTask(task.Encode())
-        ?? CheckRepeatedBeforeUpgrade(in task);
+        ?? state.Guard?.RefuseTask(task.Encode());
 
     /// <summary>Refuses an expression that existing tasks may keep, but that no task may newly get.</summary>
     public static ApiError? CheckNewFormat(in TaskDraft task)
@@ -132,7 +124,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         ?? OrderOptions.Check(in task)
         ?? (task.Has(TaskFields.RenamedFrom) ? RenameOutsideApply : null)
         ?? CheckMustReport(in task)
-        ?? RetryOptions.Complete(ref task, DefaultRetryForMs);
+        ?? RetryOptions.Complete(ref task, (long)settings.DefaultRetryFor.TotalMilliseconds);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
@@ -173,34 +165,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             : null;
     }
 
-    /// <summary>
-    /// Lets a client repeat a create during an upgrade. A node of 0.3 may have stored the task with a time that 0.2
-    /// cannot read, while the cluster version was still 0.2. <c>VersionGuard</c> would refuse the repeated create,
-    /// although its task exists. So this refuses it first, with MayBeRepeatedCreate, which makes the caller look for
-    /// the existing task.
-    /// </summary>
-    private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task)
-    {
-        if (state.Tasks.Version.Has(Rule.MoreFormats) || !task.IsSet(TaskFields.Name))
-            return null;
-        if (!TextsOf02.IsNewFormat(task.Text(TaskFields.Format)))
-            return null;
-        if (state.Tasks.FindByName(task.Text(TaskFields.Name)) is null)
-            return null;
-        return UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true };
-    }
-
     private ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
     {
-        // if_past is not written into the command, so VersionGuard cannot see it. The version is checked here.
         var runsIfPast = task.IsSet(TaskFields.IfPast);
-        if (runsIfPast)
-        {
-            var version = state.Tasks.Version;
-            if (!version.Has(Rule.ManualTasks))
-                return UpgradeCheck.ErrorOf(TaskFields.IfPast.Path, $"the cluster version is {version.Name()}");
-        }
-
         var error = OneShotTime.Read(
             task.Bytes(TaskFields.Format), task.Bytes(TaskFields.Timezone), nowMs, out var dueMs,
             runsIfPast ? settings.CompletedRetention : null);

@@ -1,4 +1,3 @@
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -47,7 +46,7 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
             notes.Add(new TargetWait { Host = host, Queue = queue, SinceMs = firstMs, UntilMs = nowMs });
         }
 
-        return tasks.Version.Has(Rule.StoredTargetWaits) ? notes : null;
+        return notes;
     }
 
     /// <summary>

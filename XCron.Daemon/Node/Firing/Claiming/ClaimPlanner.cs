@@ -36,10 +36,8 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         var claim = record.Runs.IsEmpty
             ? PlanIdle(record, terms, schedule, nowMs)
             : PlanBusy(record, record.Runs, terms, schedule, nowMs, owners, outageEndMs, version);
-        if (claim is { Action: ClaimAction.Sweep } && version.Has(Rule.KeptFailures))
+        if (claim is { Action: ClaimAction.Sweep })
             KeepIfFailed(claim, record, nowMs);
-        if (!version.Has(Rule.RowsOfMissedTimes))
-            claim?.MissedUntilMs = 0;
         return claim;
     }
 
@@ -71,7 +69,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
     {
-        var urgent = ExpireLongJob(record, nowMs, outageEndMs, version)
+        var urgent = ExpireLongJob(record, nowMs, outageEndMs)
             ?? EndRetries(record, nowMs, owners, version)
             ?? TakeOverLost(record, nowMs, owners);
         if (urgent is not null)
@@ -80,7 +78,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return PlanInOrder(record, terms, schedule, nowMs);
 
         var isPaused = record.Phase == TaskPhase.Paused;
-        if (!isPaused && SkipWaitingAfterEnd(record, terms, nowMs, version) is { } skip)
+        if (!isPaused && SkipWaitingAfterEnd(record, terms, nowMs) is { } skip)
             return skip;
         if (!isPaused && runs.IdleBackfill is { } backfill && ScheduleGoesBefore(backfill, record, terms, nowMs))
             return PlanIdle(record, terms, schedule, nowMs);
@@ -105,9 +103,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return null;
     }
 
-    private ClaimRun? ExpireLongJob(TaskRecord record, long nowMs, long outageEndMs, ClusterVersion version)
+    private ClaimRun? ExpireLongJob(TaskRecord record, long nowMs, long outageEndMs)
     {
-        var first = record.Runs.FindFirstToExpire(outageEndMs, alsoHeld: version.Has(Rule.HeldJobsExpire));
+        var first = record.Runs.FindFirstToExpire(outageEndMs, alsoHeld: true);
         if (first is null || first.Job!.ExpiryMs(outageEndMs) > nowMs)
             return null;
         return Ending(record, ClaimAction.Expire, first.Sequence, nowMs);
@@ -137,10 +135,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// Skips the run of a follower that still waits when its end_at has passed. A follower without runs finishes
     /// exactly at its end_at, so a waiting run gets no more time either.
     /// </summary>
-    private ClaimRun? SkipWaitingAfterEnd(TaskRecord record, in ScheduleTerms terms, long nowMs, ClusterVersion version)
+    private ClaimRun? SkipWaitingAfterEnd(TaskRecord record, in ScheduleTerms terms, long nowMs)
     {
         var hasEnded = terms.EndAtMs != 0 && terms.EndAtMs < nowMs;
-        if (!version.Has(Rule.WaitingRunsExpire) || !hasEnded || record.Runs.FindWaitingOfChain() is not { } late)
+        if (!hasEnded || record.Runs.FindWaitingOfChain() is not { } late)
             return null;
         var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);
         skip.Reason = SkipReason.End;

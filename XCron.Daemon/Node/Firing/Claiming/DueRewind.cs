@@ -54,13 +54,6 @@ internal sealed class DueRewind(
             ClockSetBack(judgedMs);
     }
 
-    /// <summary>An older version may have left ledgers ahead of the clock.</summary>
-    public void VersionRaised()
-    {
-        if (Gaps.Contain(NowMs))
-            _signal.Set();
-    }
-
     public void OwnersChanged() => _signal.Set();
 
     public void StateReplaced() => Gaps.SkipTo(NowMs);
@@ -81,9 +74,7 @@ internal sealed class DueRewind(
         // Only a clock that was ahead and is corrected shows a time in a gap.
         if (!Gaps.Contain(NowMs))
             return true;
-
-        // By the rules of 0.2, a due time that ran early would get a second id.
-        if (!maySend() || !tasks.Version.Has(Rule.IdsOfTimes))
+        if (!maySend())
             return false;
 
         var moved = 0;
@@ -124,7 +115,7 @@ internal sealed class DueRewind(
     {
         // A task with in_order that has really sent each time up to Saturday stays there. It would send them again.
         var update = ClockRules.HasUsedEachTime(record, nowMs) ? null : MoveBack(record, nowMs);
-        if (!record.IsWatched || !tasks.Version.Has(Rule.LedgersFollowClocks))
+        if (!record.IsWatched)
             return update;
 
         // A ledger can be ahead of the clock even if the next due time is right. CorrectedMs makes the state correct

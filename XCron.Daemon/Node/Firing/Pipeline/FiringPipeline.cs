@@ -346,8 +346,6 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     public void DeadlinesJudged(long nowMs) => _rewind.DeadlinesJudged(nowMs);
 
-    public void VersionRaised() => _rewind.VersionRaised();
-
     /// <summary>
     /// Workers could not report to tasks that are only now imported, so their long jobs get more time.
     /// </summary>

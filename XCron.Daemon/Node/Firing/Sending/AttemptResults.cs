@@ -1,7 +1,6 @@
 using System.Net;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Planning;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
@@ -42,12 +41,12 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var result = EndedNow(record, outcome);
         result.StartMs = made.StartMs;
         result.HttpStatus = answer.HttpStatus;
-        result.HungUp = answer.HasHungUp && tasks.Version.Has(Rule.StoredWork);
-        if (outcome != AttemptOutcome.Succeeded && tasks.Version.Has(Rule.AddressesOfAttempts))
+        result.HungUp = answer.HasHungUp;
+        if (outcome != AttemptOutcome.Succeeded)
             result.Address = made.Address?.ToString() ?? "";
         if (!answer.IsOk)
             AddFailure(result, record, definition, made);
-        else if (answer.Text.Length > 0 && tasks.Version.Has(Rule.RunDetails) && !options.IsSpaceScarce())
+        else if (answer.Text.Length > 0 && !options.IsSpaceScarce())
             result.Answer = WithoutSecrets(answer.Text, definition, job);
         return result;
     }
@@ -76,7 +75,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     {
         var answer = made.Answer;
         var job = record.Run!.Job;
-        result.Work = tasks.Version.Has(Rule.StoredWork) ? (int)WorkOf(made) : 0;
+        result.Work = (int)WorkOf(made);
         var isScarce = options.IsSpaceScarce();
         result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
         result.Answer = isScarce ? "" : WithoutSecrets(answer.Text, definition, job);

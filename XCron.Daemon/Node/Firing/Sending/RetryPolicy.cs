@@ -1,9 +1,6 @@
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Throttling;
-using XCron.Daemon.Planning;
-using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -31,7 +28,9 @@ internal sealed class RetryPolicy(Random random)
         ClusterVersion version)
     {
         var run = record.Run!;
-        if (answer.IsFinal || IsLastUnreported(definition, run, answer) || IsOvertaken(record, run, endMs, version))
+
+        // Monday's run is not retried once Tuesday's time has come.
+        if (answer.IsFinal || IsLastUnreported(definition, run, answer) || RunEnding.HasNextCome(record, run, version))
             return 0;
         if (definition.RetryForMs == 0)
             return RetryTime.Of(definition, record, run, new(startMs, endMs, answer.RetryAfterMs), Chance());
@@ -61,34 +60,6 @@ internal sealed class RetryPolicy(Random random)
         return definition.RetryForMs != 0
             ? run.Unreported + 1 >= RetryWindow.MaxUnreported
             : run.Failures + 1 >= definition.MaxAttempts;
-    }
-
-    /// <summary>Monday's run is not retried once Tuesday's time has come.</summary>
-    private static bool IsOvertaken(TaskRecord record, OpenRun run, long nowMs, ClusterVersion version)
-    {
-        if (RunEnding.HasNextCome(record, run, version))
-            return true;
-        return !version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, nowMs);
-    }
-
-    /// <summary>Stands in for <see cref="OpenRun.IsOvertaken"/>, which a cluster of 0.3 does not store.</summary>
-    private static bool ShowsLaterDueTime(TaskRecord record, OpenRun run, long nowMs)
-    {
-        if (record.Plan is { } plan)
-            return run.IsFromSchedule && plan.UsedMs > run.ScheduledMs;
-
-        // A later run may already have ended. Only scheduled runs count, because a manual run can have any time.
-        var terms = record.Definition.Terms;
-        if (!run.IsFromSchedule || terms.Type != TaskType.Periodic || record.LastRun is null
-            || new ScheduleCache().Find(terms, run.ScheduledMs) is not { } schedule)
-            return false;
-        var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
-        var nextMs = due.NextRunAfter(run.ScheduledMs).DueMs;
-
-        // Look for a row of a later due time. One whose time has not come does not count: a clock that was ahead sent
-        // it.
-        return nextMs != 0
-            && new RecordAccount(record).Rows.Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
     }
 
     private double Chance()
