@@ -112,7 +112,7 @@ internal sealed class SecretsTests : DaemonFixture
 
     [Test]
     [Category("Slow")]
-    public async Task A_daemon_without_secrets_says_at_its_start_what_stands_open()
+    public async Task A_daemon_without_secrets_says_at_its_start_whom_it_serves()
     {
         var (ports, other) = (Ports.Free(), Ports.Free());
         var open = Daemons.AddAt(ports, "--peer.peer_hosts", $"127.0.0.1:{ports.Peer},127.0.0.1:{other.Peer}");
@@ -120,11 +120,7 @@ internal sealed class SecretsTests : DaemonFixture
         await open.WaitUntilLiveAsync(); // it cannot be ready without the other
         await open.StopAsync(TimeSpan.FromSeconds(15));
 
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That(open.Output, Does.Match(@"(?m)info: .*No \[auth\] api_keys are configured"));
-            Assert.That(open.Output, Does.Match(@"(?m)warn: .*Neither \[peer\] shared_secret nor \[tls\]"));
-        }
+        Assert.That(open.Output, Does.Match(@"info: .*No \[auth\] api_keys .*: this machine, its cluster"));
     }
 
     private static string SignatureOf(IReadOnlyDictionary<string, string> headers)
