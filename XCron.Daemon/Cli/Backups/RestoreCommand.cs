@@ -267,9 +267,6 @@ internal static class RestoreCommand
     private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
         var (path, file, part, isPaused) = source;
-
-        // The node must know if it gets only some tasks of a backup, because they do not end the problem data_lost.
-        var reportsPart = part is not null && !isDryRun;
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
@@ -277,7 +274,10 @@ internal static class RestoreCommand
                 Query =
                 [
                     ("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null),
-                    ("replace", cli.Get(Replace) ? "true" : null), ("part", reportsPart ? "true" : null),
+                    ("replace", cli.Get(Replace) ? "true" : null),
+
+                    // Only some tasks of a backup do not end the problem data_lost, for example.
+                    ("part", part is null ? null : "true"),
                 ],
                 Body = () => ShowProgressAsync(
                     cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),

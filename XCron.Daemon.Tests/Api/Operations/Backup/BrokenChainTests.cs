@@ -149,6 +149,26 @@ internal sealed class BrokenChainTests
         Assert.That(state.FindByName("pay/settle")!.Followers, Is.Empty);
     }
 
+    [TestCase("backup", "", true)]
+    [TestCase("backup", "?part=true", false)]
+    [TestCase("export", "", false)]
+    public async Task A_whole_backup_brings_back_a_follower_that_waits_for_its_predecessor(
+        string file, string query, bool isRestored)
+    {
+        var (_, broken) = await BreakAsync(ClusterVersions.Newest);
+        var state = ApiHost.NewState();
+        var host = new ApiHost(state: state);
+
+        var answer = await host.PostAsync(Import + query, await broken.SaveAsync(file));
+
+        Assert.That(answer.Code == 0, Is.EqualTo(isRestored), answer.Text);
+        if (!isRestored)
+            return;
+        Assert.That(await UnlinkedAsync(host), Is.EqualTo(["pay/check"]));
+        await host.PostAsync("/xcron/createTask", TaskOf("pay/settle", "@daily"));
+        await AssertWholeAsync(state, host);
+    }
+
     [Test]
     public async Task A_follower_can_be_edited_while_its_predecessor_is_missing()
     {

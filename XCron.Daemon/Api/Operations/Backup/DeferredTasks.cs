@@ -37,6 +37,9 @@ internal sealed partial class DeferredTasks(
     /// </summary>
     private const long RefusedId = 0;
 
+    /// <summary>Stands for a predecessor that does not exist. Its follower joins the task that gets the name.</summary>
+    private const long AbsentId = long.MaxValue;
+
     private static readonly ApiError Cycle = new(
         ApiCode.BadExpression, "the task runs after itself, directly or through others; a chain must have no cycle");
 
@@ -162,9 +165,15 @@ internal sealed partial class DeferredTasks(
     /// Links the tasks by their names, and returns them in the order in which they must be written. The memory of a
     /// task is released when it is returned. Call this only once.
     /// </summary>
-    public IEnumerable<DeferredTask> InOrder()
+    /// <param name="isWholeBackup">
+    /// A follower whose predecessor such a file lacks was waiting for it when the backup was written, and goes on
+    /// waiting. In any other file that is a mistake, and the follower is refused.
+    /// </param>
+    public IEnumerable<DeferredTask> InOrder(bool isWholeBackup)
     {
         var predecessorIds = FindPredecessors();
+        foreach (var name in _followers.Keys.Where(name => isWholeBackup && target.FindByName(name) is null))
+            predecessorIds.TryAdd(name, AbsentId);
         var units = FindReplacingUnits();
         var ranks = RankAll(units);
 

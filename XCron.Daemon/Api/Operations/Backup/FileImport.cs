@@ -232,7 +232,8 @@ internal sealed class FileImport(
     private async Task WriteDeferredAsync()
     {
         List<DeferredTask> unit = [];
-        foreach (var deferred in Deferred.InOrder().TakeWhile(_ => !report.HasStopped))
+        var isWholeBackup = _batch.Namesakes.BackupMs != 0 && !options.IsPart;
+        foreach (var deferred in Deferred.InOrder(isWholeBackup).TakeWhile(_ => !report.HasStopped))
         {
             if (unit.Count > 0 && unit[0].Unit != deferred.Unit)
             {
