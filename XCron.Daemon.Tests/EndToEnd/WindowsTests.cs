@@ -91,7 +91,7 @@ internal sealed class WindowsTests
     [Test]
     public async Task A_program_that_reads_an_old_file_of_the_history_does_not_stop_it()
     {
-        var node = await StartAsync("--history.keep", "8");
+        var node = await StartAsync("--history.keep", "8s");
         await XCronAsync(node, "create", "tick", "* * * * * *", node.HttpAddress, "--method", "GET");
         await UntilAsync(node, () => History().Count >= 3);
         var (process, held) = await HoldAsync([.. History().SkipLast(1)]);

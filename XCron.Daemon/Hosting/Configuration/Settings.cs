@@ -89,8 +89,8 @@ internal static class Settings
         "How many seconds you can query a finished task before it is removed.");
 
     public static readonly TypedKey<TimeSpan> FailedRetention = Add(
-        "failed_retention", TimeSpan.FromDays(14), ValueKinds.Seconds(0, 31_536_000),
-        "How many seconds a failed one-time task stays if nobody retries or dismisses it. After completed_retention, "
+        "failed_retention", TimeSpan.FromDays(14), ValueKinds.Retention(maxDays: 365),
+        "How long a failed one-time task stays if nobody retries or dismisses it. After completed_retention, "
         + "it is removed as soon as its name, its queue or its memory is needed.");
 
     public static readonly TypedKey<TimeSpan> MisfireThreshold = Add(
@@ -254,8 +254,8 @@ internal static class Settings
         isReloadable: true);
 
     public static readonly TypedKey<TimeSpan> HistoryKeep = Add(
-        "history.keep", new HistoryOptions().Keep, ValueKinds.SecondsOrZero(1, 3660 * 86_400),
-        "For how many seconds this node keeps the history of runs, deletes and dismissals. 0: it has no history.");
+        "history.keep", new HistoryOptions().Keep, ValueKinds.Retention(maxDays: 3660),
+        "How long this node keeps the history of runs, deletes and dismissals. 0: it has no history.");
 
     public static readonly TypedKey<long> HistoryMaxBytes = Add(
         "history.max_bytes", new HistoryOptions().MaxBytes, ValueKinds.WholeNumber(64 * 1024, 1024 * 1024 * MiB),

@@ -82,6 +82,21 @@ internal static partial class ValueKinds
                 : null,
             span => span.TotalSeconds.ToString(CultureInfo.InvariantCulture));
 
+    /// <summary>How long data is kept. Whoever writes 30 means days, so a short time needs its unit.</summary>
+    public static ValueKind<TimeSpan> Retention(int maxDays)
+    {
+        const int LeastWithoutUnit = 3600;
+        return OfStruct<TimeSpan>(
+            $"0, a duration up to {maxDays} days such as \"30d\", or a number of seconds from {LeastWithoutUnit} on",
+            raw => SecondsOf(raw) is { } seconds && seconds >= 0 && seconds <= maxDays * 86_400m
+                && (seconds is 0 or >= LeastWithoutUnit || NumberOf(raw) is null)
+                    ? new TimeSpan((long)(seconds * TimeSpan.TicksPerSecond))
+                    : null,
+            span => span.TotalSeconds is 0 or >= LeastWithoutUnit
+                ? span.TotalSeconds.ToString(CultureInfo.InvariantCulture)
+                : Quote(string.Create(CultureInfo.InvariantCulture, $"{span.TotalSeconds}s")));
+    }
+
     public static ValueKind<TimeSpan> Milliseconds(int min, int max)
     {
         var whole = WholeNumber(min, max);
@@ -254,10 +269,10 @@ internal static partial class ValueKinds
             raw => raw.Text is { } text && PathPrefix.TryParse(text, out var prefix) ? prefix : null,
             Quote);
 
-    private static decimal? SecondsOf(RawValue raw) =>
-        decimal.TryParse(raw.Number, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
-            ? seconds
-            : DurationMs(raw) / 1000;
+    private static decimal? SecondsOf(RawValue raw) => NumberOf(raw) ?? (DurationMs(raw) / 1000);
+
+    private static decimal? NumberOf(RawValue raw) =>
+        decimal.TryParse(raw.Number, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static decimal? DurationMs(RawValue raw) =>
         DurationParser.TryParse(Encoding.UTF8.GetBytes(raw.Text ?? ""), out var milliseconds) ? milliseconds : null;
