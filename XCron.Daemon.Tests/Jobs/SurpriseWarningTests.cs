@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -20,12 +21,30 @@ internal sealed class SurpriseWarningTests : IDisposable
     [TestCase("0 0 0 */45 * ?", "@every 45d")]
     [TestCase("*/60 */24 * * *", null)]
     [TestCase("0 */30 * * * ?", null)]
-    public async Task A_step_that_is_longer_than_its_field_names_the_interval(string format, string? interval)
+    public async Task A_step_that_is_longer_than_its_field_is_refused_with_the_interval(string format, string? interval)
     {
-        var answer = await _world.DoAsync(
+        var created = await _world.PostAsync(
             "createTask", $$"""{"type": 1, "format": "{{format}}", "callback": {"url": "http://shop.test/"} }""");
 
-        Assert.That($"{answer}", interval is null ? Does.Not.Contain("@every") : Does.Contain(interval));
+        Assert.That(created.Code, Is.EqualTo(interval is null ? ApiCode.Ok : ApiCode.BadExpression));
+        Assert.That(created.Text, interval is null ? Does.Not.Contain("@every") : Does.Contain(interval));
+    }
+
+    [Test]
+    public async Task A_stored_task_keeps_its_long_step_through_every_call()
+    {
+        const string Fields = """ "name": "job", "format": "*/90 * * * *", "callback": {"url": "http://shop.test/"} """;
+        await _world.DoAsync("import", $$"""{"task_id": "7", "task": {"type": 1, {{Fields}} } }""");
+
+        await _world.DoAsync("createTask", $"{{{Fields}}}");
+        await _world.DoAsync("updateTask", $$"""{ {{Fields}}, "title": "a"}""");
+        await _world.DoAsync("createTask", $$"""{ {{Fields}}, "title": "b", "if_exists": "replace"}""");
+        await _world.DoAsync("apply", $$"""{"set": "s", "adopt": true, "tasks": [{ {{Fields}} }]}""");
+        var changed = await _world.PostAsync("updateTask", """{"name": "job", "format": "*/120 * * * *"}""");
+        await _world.PassHoursAsync(2);
+
+        Assert.That(changed.Code, Is.EqualTo(ApiCode.BadExpression));
+        Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 
     [Test]

@@ -5,7 +5,7 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Schedules;
 
-/// <summary>Finds a step that is longer than its field. "*/90 * * * *" is valid, and runs each hour.</summary>
+/// <summary>Finds a step that is longer than its field. A stored "*/90 * * * *" runs each hour.</summary>
 internal static partial class LongStep
 {
     /// <summary>The fields in the order of an expression, each with its unit in @every.</summary>

@@ -67,12 +67,14 @@ internal static partial class ScheduleParser
 
     /// <summary>
     /// Returns the refusal of an expression that only tasks which already have it may keep, or null. Such an expression
-    /// was probably written for AWS, and always has a "?".
+    /// was probably written for AWS, and then has a "?". Or it has a step that is longer than its field.
     /// </summary>
-    public static BadExpression? RefuseIfNew(string expression) =>
-        expression.Contains('?') && FindAmbiguity(expression) is { Verdict: Verdict.RefusedIfNew } ambiguity
-            ? ambiguity.Refusal
-            : null;
+    public static BadExpression? RefuseIfNew(string expression)
+    {
+        if (expression.Contains('?') && FindAmbiguity(expression) is { Verdict: Verdict.RefusedIfNew } ambiguity)
+            return ambiguity.Refusal;
+        return LongStep.FindWarning(expression) is { } text ? new("expression", text) : null;
+    }
 
     /// <summary>Refuses a zone in the wrong case, which only tasks that already have it may keep.</summary>
     public static UnknownTimezone? RefuseZoneIfNew(string timezone) =>

@@ -96,6 +96,8 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
 
         if (parse is not ScheduleParse.Parsed parsed)
             return TaskValidator.Refusal(parse);
+        if (ScheduleParser.RefuseIfNew(format) is { } onlyForStored)
+            return TaskValidator.Refusal(onlyForStored);
         if (values[Timezone] is { } given && given != parsed.Timezone)
             return TaskValidator.TwoZones(given, parsed.Timezone);
         if (FindCalendar(values, parsed, out var calendar) is { } wrong)
@@ -116,8 +118,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             DaysOff = calendar?.DaysOff(afterMs, times[^1]) is [_, ..] days ? days : null,
             Warnings =
             [
-                .. new[] { ambiguity?.Warning, LongStep.FindWarning(format), calendar?.Warning(times[^1]) }
-                    .OfType<Wording>(),
+                .. new[] { ambiguity?.Warning, calendar?.Warning(times[^1]) }.OfType<Wording>(),
                 .. ofDayOff ?? [],
             ],
         };
