@@ -8,6 +8,7 @@ using XCron.Raft.Cluster.Wire;
 using XCron.Raft.Grpc;
 using XCron.Raft.Hosting;
 using XCron.Raft.Runtime;
+using XCron.Raft.Storage;
 
 namespace XCron.Raft;
 
@@ -62,6 +63,12 @@ public sealed class ClusterNode : IAsyncDisposable
 
     /// <summary>The id of this node. With AddRaft, it is none until the application has started.</summary>
     public NodeId Id => _directory?.NodeId ?? NodeId.None;
+
+    /// <summary>
+    /// Whether somebody has deleted or moved the data directory under this node. Writes to its open files still succeed
+    /// then, but the next start finds nothing. Each call asks the file system.
+    /// </summary>
+    public bool IsDirectoryGone => _directory?.Disk.Exists(IdentityFile.Name) == false;
 
     /// <summary>The Raft node, with its status and leadership. Null until this node has found its cluster.</summary>
     public RaftNode? Node => _node;

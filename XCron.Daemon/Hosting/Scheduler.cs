@@ -416,9 +416,10 @@ internal sealed class Scheduler : IAsyncDisposable
     /// The refusal of a node that first ran alone and does not know yet whether it keeps its own cluster, or null. The
     /// code must not be 1040: to the client of a create, that code means that the task exists.
     /// </summary>
-    private ApiError? RefuseUndecided() => _raft.WhyUndecided is { } why
-        ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten)
-        : null;
+    private ApiError? RefuseUndecided() => RefusalFor(_raft.WhyUndecided);
+
+    private static ApiError? RefusalFor(string? why) =>
+        why is null ? null : new(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten);
 
     /// <summary>How many other voters are running and are not stopping.</summary>
     private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node
@@ -497,6 +498,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
             // An empty node that may belong to another cluster must not tell a client that its task does not exist.
             RefuseAll = () => RefuseUndecided() is { } refusal && _state.IsEmpty ? refusal : null,
+            RefuseWrites = () => RefusalFor(_raft.WhyNoWrites),
             Observers = new ApiObservers
             {
                 Audit = AuditLogger is { } audit ? new AuditTrail(keys, audit) : null,

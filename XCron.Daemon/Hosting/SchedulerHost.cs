@@ -122,6 +122,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Scheduler.RunFromFloorAsync(() => zones.RunAsync(_stopping.Token), _stopping.Token),
             Scheduler.RunFromFloorAsync(() => notes.RecordAsync(access, _logger, _stopping.Token), _stopping.Token),
             _raft.WatchAsync(_stopping.Token),
+            _raft.WatchDirectoryAsync(_stopping.Token),
             _roots.RunAsync(_stopping.Token),
             new TurnGuard("Reading the keys of the issuer", access.Time, _logger)
                 .RepeatAsync(RefreshIssuerAsync, SampleInterval, _stopping.Token),

@@ -268,7 +268,8 @@ internal sealed class ApiEndpoints
 
         // An empty node that may belong to another cluster refuses all calls that need the cluster. These are the calls
         // that declare the code NoLeader.
-        return _parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null;
+        var refusal = _parts.RefuseAll() ?? (HttpMethods.IsPost(request.Method) ? _parts.RefuseWrites() : null);
+        return refusal is not null && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null;
     }
 
     private ApiError UnknownPath(HttpRequest request) => PathGuesses.Refuse(request, _parts.Settings.MonitorPort);

@@ -60,6 +60,9 @@ internal sealed record ApiParts
     /// </summary>
     public required Func<ApiError?> RefuseAll { get; init; }
 
+    /// <summary>The refusal of all calls that write, or null. Reads and backups go on.</summary>
+    public Func<ApiError?> RefuseWrites { get; init; } = static () => null;
+
     public required ApiObservers Observers { get; init; }
 }
 

@@ -31,6 +31,9 @@ internal interface ILocalNode : IRaftAccess, ILocalMembership
     /// <summary>Whether there is no space for another log file.</summary>
     bool IsDiskFull { get; }
 
+    /// <summary>Not null once the data directory is gone. All proposals are then rejected.</summary>
+    string? WhyNoWrites => null;
+
     /// <inheritdoc cref="ClusterNode.WhyNotReady"/>
     string? WhyNotReady { get; }
 
