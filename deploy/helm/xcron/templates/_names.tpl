@@ -1,4 +1,4 @@
-{{- /* "helm upgrade --reuse-values" keeps the values of an older chart, so each value added after 0.5 may be nil. */}}
+{{- /* "helm upgrade --reuse-values" keeps the values of an older chart, so each newer value may be nil. */}}
 
 {{- define "xcron.name" -}}
 {{ .Values.fullnameOverride | default .Release.Name }}

@@ -8,7 +8,7 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 spec:
-  {{- /* The default is left out, so that a type which somebody has patched into an installed 0.5 stays. */}}
+  {{- /* The default is left out, so that a type which somebody has patched into an installed service stays. */}}
   {{- if has $service.type (list "NodePort" "LoadBalancer") }}
   type: {{ $service.type }}
   {{- end }}
