@@ -106,7 +106,7 @@ plain_manifest() {
     --from-literal xcron.toml="auth.api_keys = []" > /dev/null
   kubectl apply --validate=strict --warnings-as-errors --filename "$here/xcron.yaml" > /dev/null
   eventually "a pod without keys to refuse" grep -qs "neither api_keys nor" pods/xcron-0.log
-  images/xcron:local/xcron init --kubernetes > /dev/null 2>&1
+  "${server[@]}" init --kubernetes > init.log 2>&1 || fail "$(cat init.log)"
   kubectl create secret generic xcron --from-file=xcron.toml --from-file=shared-secret --dry-run=client --output yaml \
     | kubectl replace --filename - > /dev/null
   eventually "three pods" has_rolled 3
@@ -240,6 +240,8 @@ lose_everything() {
   say "after the loss of all disks, the backup of the lost cluster is restored"
 }
 
+server=("$1")
+if [[ "$1" == *.dll ]]; then server=(dotnet "$1"); fi
 add_image xcron:local "$1"
 add_image xcron:0.10 "$2"
 key="$(openssl rand -hex 32)"
