@@ -43,6 +43,9 @@ internal static class ClusterVersions
     /// </summary>
     public const ClusterVersion Floor = ClusterVersion.V09;
 
+    /// <summary>Every log begins with the oldest version.</summary>
+    public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
+
     public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
 
     /// <summary>The number of the release, such as "0.3".</summary>

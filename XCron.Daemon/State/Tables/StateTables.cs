@@ -113,7 +113,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             _version = version;
 
         // A new cluster comes straight from the initial version, and so begins now. An upgraded one began earlier.
-        if (Begins(Rule.KnownStart) && former == ClusterVersion.V02)
+        if (Begins(Rule.KnownStart) && former.IsInitial())
             Start.Begin(command.NowMs);
         if (Begins(Rule.NotedForgetting))
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
