@@ -84,7 +84,7 @@ internal sealed class BorderTests
     [TestCase("1", "* * * 13 *", 1010)]
     [TestCase("1", "* * * * 8", 1010)]
     [TestCase("1", "*/0 * * * *", 1010)]
-    [TestCase("1", "*/70 * * * *", 0, Description = "a step larger than its range")]
+    [TestCase("1", "*/70 * * * *", 1010, Description = "a step larger than its range")]
     public async Task A_format_at_its_border_has_its_code(string type, string format, int code)
     {
         var answer = await _host.PostAsync(Create, $$"""{"type":{{type}},"format":"{{format}}",{{Callback()}}}""");
