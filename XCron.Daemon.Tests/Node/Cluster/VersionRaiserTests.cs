@@ -3,6 +3,7 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Api;
+using XCron.Daemon.Tests.EndToEnd;
 using XCron.Raft;
 using XCron.Raft.Tests.Cluster;
 
@@ -60,6 +61,7 @@ internal sealed class VersionRaiserTests
         Start(2, ClusterVersions.Newest);
         Start(3, ClusterVersion.V07);
         var running = _raiser.RunAsync(cancellationToken);
+        await Eventually.HoldsAsync(() => Task.FromResult(_raiser.FloorObstacle is not null), () => "no obstacle");
         Assert.That((_raft.Proposals, _raiser.FloorObstacle), Is.EqualTo((0, "node3:8899 runs 0.7 (upgrade it)")));
 
         Start(3, ClusterVersions.Newest);
