@@ -40,8 +40,8 @@ internal static class ChangeWarnings
         cause, Lengths.Of(seconds));
 
     public static Wording StepTooLong(object? step, object? field, object? size, object? interval) => new(
-        "The step {0} does not fit the {1} field, which begins again after {2}. So only its first value counts. For "
-        + "such an interval, write \"{3}\".",
+        "The step in the {1} field is {0}, and must be at most {2}. With a longer step, only the first value counts. "
+        + "For such an interval, write \"{3}\".",
         "{1}字段只有 {2} 个值，容不下步长 {0}，所以只有第一个值生效。要按这个间隔执行，请写“{3}”。",
         step, field, size, interval);
 
