@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace XCron.Client.Testing;
 
 /// <summary>
-/// Finds the commonest mistakes in a cron line: a wrong number of fields, and a number that its field cannot have. It
-/// refuses nothing that a server accepts. Macros and other dialects pass unchecked.
+/// Finds the commonest mistakes in a cron line: a wrong number of fields, and a number or a step that its field cannot
+/// have. It refuses nothing that a server accepts. Macros and other dialects pass unchecked.
 /// </summary>
 internal static partial class CronRanges
 {
@@ -24,13 +24,20 @@ internal static partial class CronRanges
         var texts = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         if (texts.Length is < 5 or > 7)
             return $"format has {texts.Length} fields; must have 5, 6 or 7";
+        var fields = texts.Zip(Fields[(texts.Length == 5 ? 1 : 0)..]).ToList();
+        var longSteps =
+            from one in fields.TakeWhile(static one => one.Second.Name != "month")
+            from Match step in Step().Matches(one.First)
+            let size = one.Second.Max - one.Second.Min + 1
+            where int.Parse(step.Value, CultureInfo.InvariantCulture) > size
+            select $"format: {one.Second.Name} field has the step {step.Value}; must be at most {size}";
         return (
-            from one in texts.Zip(Fields[(texts.Length == 5 ? 1 : 0)..])
+            from one in fields
             from Match number in Number().Matches(one.First)
             let value = int.Parse(number.Value, CultureInfo.InvariantCulture)
             where value < one.Second.Min || value > one.Second.Max
             select $"format: {one.Second.Name} field has '{value}'; must be {one.Second.Min} to {one.Second.Max}")
-            .FirstOrDefault();
+            .Concat(longSteps).FirstOrDefault();
     }
 
     [GeneratedRegex(@"^\s*(CRON_)?TZ=\S+", RegexOptions.IgnoreCase)]
@@ -39,4 +46,7 @@ internal static partial class CronRanges
     /// <summary>A value or an end of a range, but not a step or the distance after an L.</summary>
     [GeneratedRegex(@"(?<=^|,|[0-9]-)[0-9]{1,9}(?![0-9])")]
     private static partial Regex Number();
+
+    [GeneratedRegex("(?<=/)[0-9]{1,9}")]
+    private static partial Regex Step();
 }

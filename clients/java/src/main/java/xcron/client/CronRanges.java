@@ -6,8 +6,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Finds the commonest mistakes in a cron line for the fake: a wrong number of fields, and a number that its field
- * cannot have. It refuses nothing that a server accepts. Macros and other dialects pass unchecked.
+ * Finds the commonest mistakes in a cron line for the fake: a wrong number of fields, and a number or a step that
+ * its field cannot have. It refuses nothing that a server accepts. Macros and other dialects pass unchecked.
  */
 final class CronRanges {
     private static final String[] NAMES = {"second", "minute", "hour", "day of month", "month", "day of week", "year"};
@@ -16,6 +16,9 @@ final class CronRanges {
 
     /** A value or an end of a range, but not a step or the distance after an L. */
     private static final Pattern NUMBER = Pattern.compile("(?<=^|,|\\d-)\\d{1,9}(?!\\d)");
+
+    private static final Pattern STEP = Pattern.compile("(?<=/)\\d{1,9}");
+    private static final int DAY_OF_MONTH = 3;
 
     private CronRanges() {
     }
@@ -40,6 +43,12 @@ final class CronRanges {
                     return Optional.of("format: " + NAMES[field] + " field has '" + value + "'; must be " + MIN[field]
                         + " to " + MAX[field]);
                 }
+            }
+            int size = MAX[field] - MIN[field] + 1;
+            Matcher step = STEP.matcher(text);
+            if (field <= DAY_OF_MONTH && step.find() && Integer.parseInt(step.group()) > size) {
+                return Optional.of(
+                    "format: " + NAMES[field] + " field has the step " + step.group() + "; must be at most " + size);
             }
             field++;
         }
