@@ -204,7 +204,7 @@ internal sealed class GreyFailureTests
     [TestCase("log", StatusChecks.OfRuns)]
     public void After_a_minute_of_a_fault_no_node_is_all_right(string fault, string premise)
     {
-        Form();
+        Form(seed: 2);
         new StatusWorkload(_cluster.World, new(_cluster.World)).Begin(100_000, hasLargeCreates: true);
         _cluster.GoOn(10_000);
         _cluster.Note(fault, 90_000);
@@ -318,9 +318,9 @@ internal sealed class GreyFailureTests
         return machine.Process!.Scheduler.StatusOf(prefix).CountProblems();
     }
 
-    private void Form(int nodes = 3)
+    private void Form(int nodes = 3, int seed = 1)
     {
-        _cluster = SimulatedCluster.Form(1, nodes);
+        _cluster = SimulatedCluster.Form(seed, nodes);
         _hook = new AlertHook(_cluster.World);
         _hook.Begin();
         _cluster.GoOn(10_000);

@@ -149,7 +149,7 @@ internal sealed class RetryAlertTests
     public void A_counted_retry_behind_first_attempts_sends_no_alert()
     {
         FailIf(static call => call is { Story: 1, Attempt: 1 });
-        Create(1, """ "retry":{"max_attempts":5},"queue":"shop/prices" """, dueSecond: -1);
+        Create(1, """ "retry":{"max_attempts":5,"min_backoff":3},"queue":"shop/prices" """, dueSecond: -1);
         Create(300, """ "retry":{"max_attempts":5},"queue":"shop/prices" """);
 
         GoOnTo(400);
