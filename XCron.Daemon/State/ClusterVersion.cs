@@ -29,14 +29,17 @@ internal enum ClusterVersion
     /// <summary>xcron 0.8.</summary>
     V08 = 6,
 
-    /// <summary>xcron 0.9.</summary>
+    /// <summary>xcron 0.9 and 0.10.</summary>
     V09 = 7,
+
+    /// <summary>xcron 0.11.</summary>
+    V011 = 8,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V09;
+    public const ClusterVersion Newest = ClusterVersion.V011;
 
     /// <summary>
     /// The version of the previous release. Below it, a node only replays the log and raises the version.
@@ -59,6 +62,7 @@ internal static class ClusterVersions
         ClusterVersion.V07 => "0.7",
         ClusterVersion.V08 => "0.8",
         ClusterVersion.V09 => "0.9",
+        ClusterVersion.V011 => "0.11",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -251,4 +251,28 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// failure off the log although its time had not succeeded.
     /// </summary>
     public static Rule OnlySuccessesRepair => new(ClusterVersion.V09);
+
+    /// <summary>
+    /// Periodic tasks can have <c>retry.for</c>, and their runs store since when they fail. A task can store
+    /// <c>only_latest</c> without <c>done_within</c>, and an explicit <c>"day_off": "skip"</c>.
+    /// </summary>
+    public static Rule SafeDefaults => new(ClusterVersion.V011);
+
+    /// <summary>
+    /// For every task, a pause holds the retries, and a dismissal ends them. A resume gives each held run another
+    /// attempt. Before, only <c>in_order</c> and <c>retry.for</c> let a person stop retries.
+    /// </summary>
+    public static Rule RetriesObeyPeople => new(ClusterVersion.V011);
+
+    /// <summary>A task without a ledger stores the latest times that have failed or were missed.</summary>
+    public static Rule UnresolvedTimes => new(ClusterVersion.V011);
+
+    /// <summary>
+    /// If a step of a watched chain is dismissed, the next steps owe that time. Before, they did only with
+    /// <c>in_order</c> or <c>needs</c>.
+    /// </summary>
+    public static Rule LaterStepsStayOwed => new(ClusterVersion.V011);
+
+    /// <summary>A step of a backfill waits for the tasks that it needs.</summary>
+    public static Rule BackfillsWaitForNeeds => new(ClusterVersion.V011);
 }
