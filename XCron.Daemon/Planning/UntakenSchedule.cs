@@ -8,8 +8,10 @@ namespace XCron.Daemon.Planning;
 /// A schedule without the <see cref="TakenTimes"/> of its task. These are the times that another task had already run
 /// when a restore replaced it by this task. Like any schedule, it returns 0 if there is no such time.
 /// </summary>
-internal sealed class UntakenSchedule(ISchedule inner, TakenTimes taken) : ISchedule
+internal sealed class UntakenSchedule(ISchedule inner, TakenTimes taken) : IDerivedSchedule
 {
+    public ISchedule Source => inner;
+
     public long NextAfter(long afterUnixMs)
     {
         var nextMs = inner.NextAfter(afterUnixMs);

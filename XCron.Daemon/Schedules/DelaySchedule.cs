@@ -10,6 +10,8 @@ internal sealed class DelaySchedule(long startUnixMs, long delayMs) : ISchedule
 {
     private readonly IntervalSchedule _times = new(startUnixMs, delayMs);
 
+    public long DelayMs => delayMs;
+
     public long NextAfter(long afterUnixMs) => _times.NextAfter(afterUnixMs);
 
     public long LatestAtOrBefore(long atUnixMs, long notBeforeUnixMs) =>

@@ -108,8 +108,10 @@ internal static class MissedTimes
 }
 
 /// <summary>Limits a schedule to the time from start_at to end_at, both inclusive; 0 for no bound.</summary>
-internal sealed class WindowedSchedule(ISchedule inner, long startMs, long endMs) : ISchedule
+internal sealed class WindowedSchedule(ISchedule inner, long startMs, long endMs) : IDerivedSchedule
 {
+    public ISchedule Source => inner;
+
     public long NextAfter(long afterUnixMs)
     {
         var nextMs = inner.NextAfter(Math.Max(afterUnixMs, startMs - 1));

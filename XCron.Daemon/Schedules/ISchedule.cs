@@ -29,3 +29,9 @@ internal interface ISchedule
     /// <summary>Returns a description such as "At 01:00, every day."</summary>
     string Describe(Language language);
 }
+
+/// <summary>A schedule that leaves out due times of another one, or moves them to other days.</summary>
+internal interface IDerivedSchedule : ISchedule
+{
+    ISchedule Source { get; }
+}

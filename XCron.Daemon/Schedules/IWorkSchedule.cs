@@ -8,7 +8,7 @@ namespace XCron.Daemon.Schedules;
 /// example, Monday is a day off, and the run of a weekly task moves to Tuesday. Its mark still stands for Monday. If
 /// Monday later turns out to be a working day, the mark shows that the task has had this run.
 /// </summary>
-internal interface IWorkSchedule : ISchedule
+internal interface IWorkSchedule : IDerivedSchedule
 {
     /// <summary>
     /// Returns the mark of a due time. It stands for the time before the calendar moved it, or for the last such time
@@ -47,6 +47,8 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
         _times = new CrontabUnion(lines, rule);
         _schedule = new CrontabSchedule(_times, zone);
     }
+
+    public ISchedule Source => _schedule;
 
     public long NextAfter(long afterUnixMs) => _schedule.NextAfter(afterUnixMs);
 
@@ -115,6 +117,8 @@ internal sealed class WorkIntervalSchedule(IntervalSchedule interval, Zone zone,
 
     // The year 9000.
     private const long LatestMs = 221_845_392_000_000;
+
+    public ISchedule Source => interval;
 
     public long NextAfter(long afterUnixMs)
     {

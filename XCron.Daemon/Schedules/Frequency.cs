@@ -1,0 +1,59 @@
+using System.Numerics;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>
+/// Says how often a schedule is due at most. It looks only at the expression, so the answer does not depend on the
+/// date, the zone or a calendar. @after and @manual have no due times of their own, and give false.
+/// </summary>
+internal static class Frequency
+{
+    private const int HourSeconds = 3600;
+    private const int DaySeconds = 24 * HourSeconds;
+
+    /// <summary>Whether its due times are at least an hour apart.</summary>
+    public static bool IsAtMostHourly(ISchedule schedule) => IsAtMostOnceIn(HourSeconds, schedule);
+
+    /// <summary>Whether no day has two due times. A day on which summer time begins counts as a whole day.</summary>
+    public static bool IsAtMostDaily(ISchedule schedule) => IsAtMostOnceIn(DaySeconds, schedule);
+
+    private static bool IsAtMostOnceIn(int seconds, ISchedule schedule) => schedule switch
+    {
+        IntervalSchedule interval => interval.IntervalMs >= seconds * 1000L,
+        DelaySchedule delay => delay.DelayMs >= seconds * 1000L,
+        CrontabSchedule { Lines: var lines } =>
+            lines.All(HasOneTimeInAnHour) && !lines.Any(one => lines.Any(other => AreCloser(seconds, one, other))),
+        IDerivedSchedule derived => IsAtMostOnceIn(seconds, derived.Source),
+        _ => false,
+    };
+
+    private static bool HasOneTimeInAnHour(CrontabFields line) =>
+        BitOperations.IsPow2(line.Seconds) && BitOperations.IsPow2(line.Minutes);
+
+    /// <summary>Whether two lines, or one line with itself, have two times of a day that are closer than so.</summary>
+    private static bool AreCloser(int seconds, CrontabFields one, CrontabFields other)
+    {
+        var distances =
+            from first in SecondsOfDay(one)
+            from second in SecondsOfDay(other)
+            where first != second
+            select Math.Abs(first - second);
+
+        // 23:30 and 00:00 are half an hour apart.
+        return distances.Any(distance => Math.Min(distance, DaySeconds - distance) < seconds) && ShareADay(one, other);
+    }
+
+    private static IEnumerable<int> SecondsOfDay(CrontabFields line)
+    {
+        var secondOfHour = (BitOperations.Log2(line.Minutes) * 60) + BitOperations.Log2(line.Seconds);
+        return Sets.Members(line.Hours).Select(hour => (hour * HourSeconds) + secondOfHour);
+    }
+
+    /// <summary>Compares the days in every shape of a month: each first weekday, with 28 to 31 days.</summary>
+    private static bool ShareADay(CrontabFields one, CrontabFields other)
+    {
+        var shareAYear = one.Years is null || other.Years is null || one.Years.Overlaps(other.Years);
+        return shareAYear && (one.Months & other.Months) != 0 && Enum.GetValues<DayOfWeek>().Any(first =>
+            Enumerable.Range(28, 4).Any(length => (one.DaysOf(first, length) & other.DaysOf(first, length)) != 0));
+    }
+}
