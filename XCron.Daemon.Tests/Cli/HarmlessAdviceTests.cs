@@ -151,26 +151,19 @@ internal sealed class HarmlessAdviceTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_response_that_was_cut_off_is_a_problem_once_and_then_a_notice([Values] bool isWatched)
+    public async Task A_night_whose_response_was_cut_off_is_not_retried_without_a_check()
     {
         SucceedOnly("job");
-        await _world.CreateAsync("job", Nightly, isWatched ? $"{Night}, \"keep_runs\": 1" : "");
         _world.Content = _ =>
         {
-            _world.Clock.Advance(60_000);
+            _world.Clock.Advance(600_000);
             return new StreamContent(new Pipe().Reader.AsStream());
         };
-        List<string> lists = [];
+        await FailNightAsync(Night);
 
-        for (var day = 0; day < 3; day++)
-        {
-            _world.Content = day < 2 ? _world.Content : static _ => new StringContent("");
-            await _world.PassHoursAsync(24);
-            lists.AddRange((await _desk.StatusAsync()).Select(found => $"{day} {ListOf(found)} {found["kind"]}"));
-        }
+        await TypeAsync("xcron retry --prefix job");
 
-        var first = isWatched ? "problems" : "notices";
-        Assert.That(lists, Is.EqualTo([$"0 {first} response_cut_off", "1 notices response_cut_off"]));
+        Assert.That((await AdviceAsync(), _world.Calls.Count), Is.EqualTo(("verify in_doubt: retry dismiss", 1)));
     }
 
     [Test]

@@ -26,7 +26,7 @@ internal sealed class HiddenProblemTests : CommandFixture
     }
 
     [Test]
-    public async Task A_run_whose_response_never_ends_succeeds_with_a_warning()
+    public async Task A_run_whose_response_never_ends_fails()
     {
         // On a busy machine, even the status can come too late. The run is then retried.
         Receiver.KeepsOpen = static callback => callback.Path == "/open";
@@ -37,7 +37,7 @@ internal sealed class HiddenProblemTests : CommandFixture
 
         var run = await Pipe.RunAsync("run", "script", "--wait");
 
-        Assert.That(run.Exit, Is.Zero, run.Output);
+        Assert.That(run.Exit, Is.Not.Zero, run.Output);
         Assert.That((await Pipe.RunAsync("runs", "script")).Output, Does.Contain("xcron hung up"));
     }
 }

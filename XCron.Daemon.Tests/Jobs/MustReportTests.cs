@@ -30,17 +30,18 @@ internal sealed class MustReportTests : IDisposable
             ((string[])["status", "work", "answer"]).Select(field => run.GetProperty(field).GetString()),
             Is.EqualTo(["failed", "unknown", "Please log in"]));
         Assert.That(run.GetProperty("error").GetString(), Does.StartWith($"HTTP {status} ").And.Contains("login"));
-        Assert.That(_world.Calls, Has.Count.EqualTo(3));
+        Assert.That(run.GetProperty("error").GetString(), Does.EndWith("or set must_report to false"));
+        Assert.That(_world.Calls, Has.Count.EqualTo(1));
     }
 
     [Test]
-    public async Task In_order_it_ends_at_max_attempts_and_holds_back_later_times()
+    public async Task In_order_it_ends_at_once_and_holds_back_later_times()
     {
         await _world.CreateAsync("job", Every10, $"{Job}, \"done_within\": 5, \"in_order\": true");
 
         await _world.PassAsync(35);
 
-        Assert.That(_world.Calls.Select(static call => call.RunId), Is.EqualTo(Enumerable.Repeat(FirstId, 3)));
+        Assert.That(_world.Calls.Select(static call => call.RunId), Is.EqualTo([FirstId]));
         Assert.That(await _world.OutstandingAsync(), Does.Contain("10"));
 
         _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
@@ -49,9 +50,10 @@ internal sealed class MustReportTests : IDisposable
         Assert.That(_world.Calls[^1].RunId, Is.Not.EqualTo(FirstId));
     }
 
-    [Test]
-    public async Task A_report_around_the_response_counts(
-        [Values("ok", "running")] string report, [Values] bool isBeforeResult)
+    [TestCase("ok", true)]
+    [TestCase("running", true)]
+    [TestCase("ok", false)]
+    public async Task A_report_around_the_response_counts(string report, bool isBeforeResult)
     {
         await _world.CreateAsync("job", "+1s", Job);
         _world.Clock.Advance(1000);
@@ -65,6 +67,21 @@ internal sealed class MustReportTests : IDisposable
     }
 
     [Test]
+    public async Task After_the_run_has_failed_only_a_success_counts([Values("+1s", "@every 1h")] string format)
+    {
+        await _world.CreateAsync("job", format, Job);
+        _world.Clock.Advance(format[0] == '+' ? 1000 : 3_600_000);
+        await _world.PassAsync(10);
+
+        var stops = await _world.StopsAsync(_world.Calls[0], "running");
+        var before = await _world.StatusesAsync("job");
+        await _world.StopsAsync(_world.Calls[0], "ok");
+
+        Assert.That((stops, before, await _world.StatusesAsync("job")), Is.EqualTo((true, "failed", "ok")));
+        Assert.That(_world.Calls, Has.Count.EqualTo(1));
+    }
+
+    [Test]
     public async Task A_login_page_says_nothing_about_a_worker_that_may_have_the_run()
     {
         _world.Respond = _ => Task.FromResult<HttpStatusCode?>(_world.Calls.Count == 1 ? null : HttpStatusCode.OK);
@@ -73,7 +90,7 @@ internal sealed class MustReportTests : IDisposable
         await _world.PassAsync(10);
 
         Assert.That(await _world.StopsAsync(_world.Calls[0], "running"), Is.False);
-        Assert.That(_world.Calls, Has.Count.EqualTo(3));
+        Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 
     [TestCase("ok_status", "[302]")]

@@ -354,7 +354,7 @@ internal sealed class RetryForTests : IDisposable
     }
 
     [Test]
-    public async Task Five_responses_that_must_report_refuses_end_the_run()
+    public async Task A_response_that_must_report_refuses_ends_the_run()
     {
         _world.Respond = _ => Task.FromResult<HttpStatusCode?>(
             _world.Calls.Count <= 6 ? HttpStatusCode.InternalServerError : HttpStatusCode.OK);
@@ -362,7 +362,7 @@ internal sealed class RetryForTests : IDisposable
 
         await _world.PassAsync(30);
 
-        Assert.That((_world.Calls.Count, await _world.StateAsync(Name)), Is.EqualTo((11, "failed")));
+        Assert.That((_world.Calls.Count, await _world.StateAsync(Name)), Is.EqualTo((7, "failed")));
     }
 
     [Test]

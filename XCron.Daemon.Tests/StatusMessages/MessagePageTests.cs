@@ -137,7 +137,7 @@ internal sealed class MessagePageTests
         Of("queue_backlog", "max_per_host", "prices") with { Until = null },
         Of("queue_backlog", "max_concurrent", "prices") with { RunningOut = true, Count = 600, AtRisk = 240 },
         Of("queue_backlog", "max_concurrent", "prices") with { RunningOut = true },
-        Of("response_cut_off", name: "pay/transfer"), Of("retry_failed", name: "pay/transfer") with { Run = Runs[^1] },
+        Of("retry_failed", name: "pay/transfer") with { Run = Runs[^1] },
         Of("history_short", "max_bytes"), Of("history_short", "keep"),
         Of("tasks_failing") with { Rest = true }, Of("failures_dropped"), Of("restore_unfinished"),
         Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),

@@ -325,9 +325,6 @@ internal static class FindingKinds
     /// </summary>
     public const string RunsWaiting = "runs_waiting";
 
-    /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
-    public const string ResponseCutOff = "response_cut_off";
-
     /// <summary>For one periodic task: with name, count, since, tasks, error and run.</summary>
     public const string RetryFailed = "retry_failed";
 

@@ -103,7 +103,8 @@ internal static class PartOptions
             MaxKeptConnections = options.Slots.All,
 
             // A queue can raise the limit of its host, so the sender gets the limit for the largest possible queue.
-            MaxPerHost = options.Slots.OfHost(queueSlots: int.MaxValue),
+            // Slow calls keep their connections beyond that limit.
+            MaxPerHost = options.Slots.OfHost(queueSlots: int.MaxValue) + options.Slots.Further,
             AllowedNetworks = options.Get(Settings.Allow),
             DeniedNetworks = options.Get(Settings.Deny),
             Proxy = options.Get(Settings.Proxy) is not "" and var proxy

@@ -98,6 +98,6 @@ internal sealed class TestCalls(
     private CallbackTest TestOf(CallbackAnswer answer, long started) =>
         new(answer.IsOk, answer.HttpStatus, answer.Error, time.GetElapsedTime(started), answer.Text)
         {
-            HasHungUp = answer.HasHungUp,
+            HasHungUp = answer.WarnsOfHangUp,
         };
 }

@@ -47,7 +47,7 @@ internal static class CautionMessages
         FindingKinds.RunsPaused or FindingKinds.TasksPaused => found.PausedWithOthers || found.RunningOut
             || found.Detail == TaskWords.PausedByRestore
             || found.Tasks?.Any(static task => task.Detail is not null) == true,
-        FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock or FindingKinds.ResponseCutOff => true,
+        FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock => true,
         _ => false,
     };
 }

@@ -19,7 +19,6 @@ internal static class FamilyMessages
         FindingKinds.QueueBacklog => BacklogMessages.Of(found, zone),
         FindingKinds.RunsPaused => OfPaused(found, names, zone),
         FindingKinds.RunsExpired => OfExpired(found, names),
-        FindingKinds.ResponseCutOff => OfCutOff(found, zone),
         FindingKinds.RetryFailed => OfFailedRetry(found, names),
         FindingKinds.FailuresDropped => OfDropped(found, names, zone),
         _ => null,
@@ -235,22 +234,6 @@ internal static class FamilyMessages
             "xcron will not send them. Check what that means for your business.",
             "xcron 不会再发送。请确认对业务的影响。",
             found.Rest ? "xcron runs --status skipped" : LookAt(found, TaskWords.Expired));
-    }
-
-    private static Message OfCutOff(Finding found, Zone zone)
-    {
-        var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
-        return new Message(
-                TitleOf(found, "was cut off at its timeout", "were cut off at their timeout", "因超时被断开"),
-                new(
-                    $"The service had answered with a success, but was still sending on {since.English}.",
-                    $"服务已返回成功，但到 {since.Chinese}仍在发送响应。"))
-            .Advise(
-                NextActions.Inspect,
-                "This counts as a success, but may have ended the work. Check that the service has finished it. Then "
-                    + "raise the timeout, or make the task a long job. If you repeat the run, its success ends this.",
-                "这仍算成功，但工作可能因此中断。请确认服务已经做完，然后调高 timeout，或改用长任务。重做那次执行并成功后，此问题即结束。",
-                LookAt(found, "completed"));
     }
 
     private static Message OfFailedRetry(Finding found, Wording names)

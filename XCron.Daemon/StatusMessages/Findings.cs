@@ -63,9 +63,12 @@ internal static class Findings
     public static bool IsTlsError(string? error) => error is not null
         && (error.Contains("certificate", StringComparison.Ordinal) || error.Contains("TLS", StringComparison.Ordinal));
 
-    /// <summary>Whether the finding simply expires. Its end says nothing about the work, so it is no news.</summary>
+    /// <summary>
+    /// Whether the finding simply expires. Its end says nothing about the work, so it is no news. Only an incident that
+    /// 0.10 has stored can have the kind response_cut_off.
+    /// </summary>
     public static bool EndsAfterADay(this Finding found) =>
-        found.Kind is FindingKinds.ResponseCutOff or FindingKinds.RetryFailed;
+        found.Kind is FindingKinds.RetryFailed or "response_cut_off";
 
     /// <summary>
     /// Returns the first <see cref="MaxOfKind"/> items, and one more item that counts the rest. For example, 25 items

@@ -40,7 +40,8 @@ internal static class StoredErrors
         RunErrors.NeverSent,
         new("http", "HTTP *; redirects are not followed*", "HTTP {0}，不跟随重定向{1}"),
         new("no_report", "HTTP * instead of 202, and no report (async.must_report)*",
-            "收到 HTTP {0} 而不是 202，且没有报告，响应可能来自登录过滤器或代理"),
+            "收到 HTTP {0} 而不是 202，且没有报告，响应可能来自登录页或代理。如果是作业自己响应的，请让它报告结果，"
+                + "或先响应 202 再报告，或把 async.must_report 设为 false"),
         RunErrors.ClosedAtOnce,
         RunErrors.AddressDenied,
         new("not_allowed", "* is not allowed by [callback] allow and deny", "[callback] allow 和 deny 不允许访问 {0}"),

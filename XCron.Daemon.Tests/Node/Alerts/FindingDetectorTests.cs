@@ -74,6 +74,18 @@ internal sealed class FindingDetectorTests
         Assert.That(end.Title.English, Is.EqualTo("This has ended: keys_switched_off: a:1 XCRON_AUTH__API_KEYS"));
     }
 
+    [Test]
+    public async Task A_stored_incident_about_a_response_that_was_cut_off_ends_without_a_message()
+    {
+        Start();
+        var former = new Finding { Kind = "response_cut_off", Name = "pay/transfer", Count = 1 };
+        _log.Apply(FindingDetector.ReadingOf(former).Encode(_clock.NowMs));
+
+        var open = await OpenAfterMinutesAsync(new() { Kind = FindingKinds.NodeNotReady, CausedBy = "member_gone" });
+
+        Assert.That((open, _log.Tasks.Alerts.News), Is.EqualTo(((Finding?)null, 1)));
+    }
+
     private void Start()
     {
         (_log, _clock) = (new MemoryLog(), new ManualClock(1_800_000_000_000));

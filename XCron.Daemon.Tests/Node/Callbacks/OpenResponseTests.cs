@@ -45,7 +45,8 @@ internal sealed class OpenResponseTests
             Is.EqualTo((false, status < 300 && !isTooLarge, isTooLarge, false)));
     }
 
-    [TestCase(200, "", true, false)]
+    [TestCase(200, "", false, true)]
+    [TestCase(202, "", false, true, Description = "without a long job")]
     [TestCase(409, "{}", true, false)]
     [TestCase(500, "", false, false)]
     [TestCase(200, "{}", false, true)]
@@ -60,6 +61,8 @@ internal sealed class OpenResponseTests
 
         var answer = await sending;
         Assert.That((answer.IsOk, answer.IsFinal, answer.HasHungUp), Is.EqualTo((isOk, isFinal, true)));
+        Assert.That(answer.Error.StartsWith("may have been sent: xcron hung up after 30 s "), Is.EqualTo(isFinal));
+        Assert.That(answer.WarnsOfHangUp, Is.EqualTo(!isFinal));
         Assert.That(await PrintAsync(1, token), Is.False);
     }
 
@@ -156,6 +159,24 @@ internal sealed class OpenResponseTests
         await world.DoAsync("runFailed", """{"since": "-1h"}""");
 
         Assert.That((await world.StatusesAsync("script"), world.Calls.Count), Is.EqualTo((left, 1)));
+    }
+
+    [Test]
+    public async Task A_run_whose_2xx_is_cut_off_fails_and_is_not_sent_again(CancellationToken token)
+    {
+        using var world = await ChainAsync(HttpStatusCode.OK, options: "");
+
+        var running = world.DoAsync("runTask", """{"name": "script"}""");
+        await PrintAsync(1, token);
+        world.Clock.Advance(600_000);
+        await running;
+        await world.PassAsync(5);
+        await world.DoAsync("runFailed", """{"since": "-1h"}""");
+
+        var run = (await world.RunsAsync("script")).Single();
+        Assert.That(
+            (run.GetProperty("status").GetString(), run.GetProperty("error_kind").GetString(), world.Calls.Count),
+            Is.EqualTo(("failed", "in_doubt", 1)));
     }
 
     private async Task<JobWorld> ChainAsync(HttpStatusCode status, string options)

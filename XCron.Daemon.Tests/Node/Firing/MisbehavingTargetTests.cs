@@ -235,7 +235,7 @@ internal sealed class MisbehavingTargetTests
     [TestCase(200, "Transfer-Encoding: chunked\r\n\r\n", "400\r\nLINE\r\n")]
     [TestCase(200, "\r\n", "LINE")]
     [TestCase(500, "Content-Length: 99999999999\r\n\r\n", "LINE")]
-    public async Task A_body_without_an_end_is_read_until_the_timeout_and_the_status_counts(
+    public async Task A_body_without_an_end_is_read_until_the_timeout_and_is_no_success(
         int status, string framing, string repeated, CancellationToken token)
     {
         var line = new string('x', 1024);
@@ -254,7 +254,7 @@ internal sealed class MisbehavingTargetTests
 
         Assert.That(
             (answer.IsOk, answer.HttpStatus, answer.IsFinal, answer.HasHungUp, answer.Text),
-            Is.EqualTo((status == 200, status, false, true, status == 200 ? "" : line)));
+            Is.EqualTo((false, status, status == 200, true, status == 200 ? "" : line)));
     }
 
     [TestCase("HTTP/1.1 100 Continue\r\n\r\n")]

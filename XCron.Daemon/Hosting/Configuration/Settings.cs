@@ -166,7 +166,8 @@ internal static class Settings
     public static readonly TypedKey<int> MaxPerHost = Add(
         "callback.max_per_host", SlotLimits.DefaultPerHost, ValueKinds.WholeNumber(1, SlotWarnings.MaxSetting),
         "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
-        + "to others. With the default, a queue with a higher max_concurrent gets that many. At most max_concurrent.");
+        + "to others. With the default, a queue with a higher max_concurrent gets that many. At most max_concurrent. "
+        + "A periodic task with a timeout of 10 minutes and no queue counts for both limits only for 30 s.");
 
     public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
         "callback.default_retry_for", TimeSpan.Zero, ValueKinds.SecondsOrZero(1, 2_592_000),

@@ -20,7 +20,10 @@ internal sealed record CallbackAnswer
     /// <summary>The shortest wait before the next attempt that the target requested, or 0.</summary>
     public long RetryAfterMs { get; init; }
 
-    /// <summary>The target does not want further attempts of this run.</summary>
+    /// <summary>Until when the service may still work on this attempt, so that no retry begins before. Or 0.</summary>
+    public long MayWorkUntilMs { get; init; }
+
+    /// <summary>The run gets no further attempt. The target does not want one, or may have done the work.</summary>
     public bool IsFinal { get; init; }
 
     /// <summary>Whether the failure comes from <see cref="InDoubt"/>.</summary>
@@ -48,9 +51,12 @@ internal sealed record CallbackAnswer
 
     /// <summary>
     /// The response was still open at the timeout, so xcron closed the connection. That may have ended the work of the
-    /// service, even if the attempt counts as a success.
+    /// service.
     /// </summary>
     public bool HasHungUp { get; init; }
+
+    /// <summary>Whether a warning must say that xcron has hung up, because the error does not.</summary>
+    public bool WarnsOfHangUp => HasHungUp && !IsInDoubt;
 
     /// <summary>
     /// For the 202 of a long job, which counts before its response has ended: the reading of the rest. It never fails,
@@ -64,12 +70,17 @@ internal sealed record CallbackAnswer
         IsOk = false, IsFinal = true, IsInDoubt = true, Error = $"may have been sent: {why}; not sent again",
     };
 
-    /// <summary>A task with must_report got a 2xx other than 202. Nobody knows who has responded.</summary>
+    /// <summary>
+    /// A task with must_report got a 2xx other than 202. Nobody knows who has responded. It may have been the job, so
+    /// the run is not retried.
+    /// </summary>
     public CallbackAnswer Unreported() => this with
     {
         IsOk = false,
+        IsFinal = true,
         IsUnreported = true,
-        Error = $"HTTP {HttpStatus} instead of 202, and no report (async.must_report); a login filter or a proxy may "
-            + "have responded in place of the job",
+        Error = $"HTTP {HttpStatus} instead of 202, and no report (async.must_report); a login page or a proxy may "
+            + "have responded. If it was the job, let it report, or respond with 202 and report later, or set "
+            + "must_report to false",
     };
 }

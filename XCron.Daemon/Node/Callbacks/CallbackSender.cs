@@ -146,7 +146,7 @@ internal sealed class CallbackSender(
             }
 
             if (hasReportToken && response.IsSuccessStatusCode && definition!.AsyncMustReport)
-                answer = answer.Unreported() with { IsFinal = IsNoRetry(response) };
+                answer = answer.Unreported();
             using (response)
                 answer = await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);
 
@@ -235,7 +235,15 @@ internal sealed class CallbackSender(
         var keptBytes = isExpecting ? ResponseBody.MaxBytes : shownBytes;
         var body = await ResponseBody.ReadAsync(response, keptBytes, attempt);
         var isStopped = body.End == ResponseEnd.Abandoned && stopping.IsCancellationRequested;
-        if (isExpecting)
+        var hasHungUp = body.End == ResponseEnd.Abandoned && !isStopped;
+
+        // A script can send 2xx before it works. For an alert, and for ok_status, the status says everything.
+        var needsEnd = isSuccess && definition is not null;
+        if (needsEnd && hasHungUp)
+        {
+            answer = answer.InDoubt(RunErrors.HungUp.With(definition!.TimeoutMs / 1000.0));
+        }
+        else if (isExpecting)
         {
             // Without its body, such a response has said nothing yet, so the next owner makes the attempt again.
             if (isStopped)
@@ -244,15 +252,13 @@ internal sealed class CallbackSender(
             if (!answer.IsOk && IsNoRetry(response))
                 answer = answer with { IsFinal = true };
         }
-        else if (isSuccess && definition is not null && (isStopped || body.End == ResponseEnd.Broken))
+        else if (needsEnd && body.End != ResponseEnd.Complete)
         {
-            // A script can send 2xx before it works. For an alert, and for ok_status, the status says everything.
             var cause = isStopped ? "the node stopped" : "the connection broke";
             answer = answer.InDoubt($"{cause} before the end of the response");
         }
 
         var text = keepsText || !answer.IsOk ? body.Show() : "";
-        var hasHungUp = body.End == ResponseEnd.Abandoned && !isStopped;
         return text.Length > 0 || hasHungUp ? answer with { Text = text, HasHungUp = hasHungUp } : answer;
     }
 

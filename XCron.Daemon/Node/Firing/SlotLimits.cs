@@ -13,13 +13,19 @@ internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, in
     public const int DefaultPerHost = 64;
     public const int MaxForQueues = 1000;
 
+    /// <summary>The slots beyond max_concurrent, which queues and <see cref="SlowCalls"/> share.</summary>
+    public int Further => Math.Min(Spare, MaxForQueues);
+
     /// <summary>
-    /// The further slots that all queues with a max_concurrent share. There are none if the setting for the node
-    /// differs from its default.
+    /// How many further slots the queues with a max_concurrent may use. None if the setting for the node differs from
+    /// its default.
     /// </summary>
-    public int ForQueues => MaxConcurrent == DefaultConcurrent ? Math.Min(Spare, MaxForQueues) : 0;
+    public int ForQueues => MaxConcurrent == DefaultConcurrent ? Further : 0;
 
     public int All => MaxConcurrent + ForQueues;
+
+    /// <summary>How many requests can be open, including slow calls.</summary>
+    public int MaxOpen => MaxConcurrent + Further;
 
     /// <summary>The slots that are kept for hosts without any.</summary>
     public int Kept => MaxConcurrent / 4;

@@ -101,6 +101,10 @@ internal sealed class LateNodes
             var task = new TaskFrame(scan.Frame);
             if (FindClaimed(task) is not { } run)
                 continue;
+
+            // A slow call has no slot of its host, and waits for none.
+            if (SlowCalls.ArePossible(task.Definition) && _nowMs - run.ClaimedMs > SlowCalls.SlowAfterMs)
+                continue;
             var key = (run.ClaimedBy.Node.Value, TargetId.OfUrl(task.Definition.Utf8Url).Host);
             ref var claims = ref CollectionsMarshal.GetValueRefOrAddDefault(all, key, out _);
             claims ??= [];

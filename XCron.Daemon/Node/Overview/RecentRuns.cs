@@ -29,7 +29,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private const long OnTimeMs = 1000;
 
     // Runs whose time is settled although their work may not be done, such as a success that a timeout cut off.
-    private readonly UncertainSettledRuns _uncertain = new(tasks);
+    private readonly DismissedFailures _dismissed = new(tasks);
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
@@ -87,7 +87,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         Services.RunEnded(before, run);
         Backlogs.RunEnded(before, run);
-        _uncertain.RunEnded(before, run);
+        _dismissed.RunEnded(before, run);
         var ended = TaskRun.Of(before, run).Shorten(MaxCharacters);
         var isLate = HasStartedLate(before, run);
         lock (_lock)
@@ -142,7 +142,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         // The record is null if the task was deleted.
         if (record is null)
         {
-            _uncertain.Remove(id);
+            _dismissed.Remove(id);
             Services.Forget(id);
         }
 
@@ -166,7 +166,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         Backlogs.QueuesChanged();
         Services.StateReplaced();
-        _uncertain.Clear();
+        _dismissed.Clear();
         int generation;
         lock (_lock)
         {
@@ -232,7 +232,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public UndoneFamily[] FindUndone(UndoneQuery query)
     {
         lock (_lock)
-            _undone ??= new(tasks, CandidatesFor, _uncertain, Backlogs, Services, Time);
+            _undone ??= new(tasks, CandidatesFor, _dismissed, Backlogs, Services, Time);
         return _undone.Find(query);
     }
 
@@ -417,7 +417,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             NoteCurrentState(record);
         var account = new RecordAccount(record);
         var history = account.Rows;
-        _uncertain.Seed(account);
+        _dismissed.Seed(account);
         stored.SkipCount += record.MissedCount;
         if (record.MissedCount > 0 && history.Find(RunEnding.IsSkipAtDeadline) is { } expiry)
             NoteExpiry(record, expiry);

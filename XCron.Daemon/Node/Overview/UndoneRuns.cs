@@ -23,7 +23,7 @@ internal sealed class UndoneRuns
 
     private readonly ITaskReader _tasks;
     private readonly Func<Undone, TaskId[]> _candidates;
-    private readonly UncertainSettledRuns _uncertain;
+    private readonly DismissedFailures _dismissed;
     private readonly QueueBacklogs _backlogs;
     private readonly ServiceWatch _services;
     private readonly TimeProvider _time;
@@ -32,12 +32,12 @@ internal sealed class UndoneRuns
     /// <param name="candidates">Returns the tasks that may have a failed run, or an expired run.</param>
     /// <param name="backlogs">Knows when each queue was resumed.</param>
     public UndoneRuns(
-        ITaskReader tasks, Func<Undone, TaskId[]> candidates, UncertainSettledRuns uncertain,
+        ITaskReader tasks, Func<Undone, TaskId[]> candidates, DismissedFailures dismissed,
         QueueBacklogs backlogs, ServiceWatch services, TimeProvider time)
     {
         _tasks = tasks;
         _candidates = candidates;
-        _uncertain = uncertain;
+        _dismissed = dismissed;
         _backlogs = backlogs;
         _services = services;
         _time = time;
@@ -58,7 +58,7 @@ internal sealed class UndoneRuns
             Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
                 || _tasks.Queues.All.Any(queue => IsPausedAndHiddenFrom(queue, query.Team)),
             Undone.OnLateNode => LateNodes.IncidentsOf(_tasks).Any(),
-            Undone.Failed or Undone.Expired or Undone.CutOff or Undone.FailedAgain => true,
+            Undone.Failed or Undone.Expired or Undone.FailedAgain => true,
         };
         return mayHaveAny ? _results.Find(query) : [];
     }
@@ -179,16 +179,12 @@ internal sealed class UndoneRuns
                 return (_candidates(query.What), (in task) => JudgeFailed(task.ToRecord(queue: null), nowMs));
             case Undone.Expired:
                 return (_candidates(query.What), (in task) => JudgeExpired(task, nowMs));
-            case Undone.CutOff:
-                return OfJudged(_uncertain.FindCutOff(nowMs));
             case Undone.FailedAgain:
-                return OfJudged(_uncertain.FindFailedRetries(nowMs));
+                var failedAgain = _dismissed.FindFailedRetries(nowMs);
+                return ([.. failedAgain.Keys.Order()], (in task) => failedAgain[task.Id]);
             default:
                 throw new UnreachableException($"No search: {query.What}.");
         }
-
-        static (TaskId[], TaskJudge) OfJudged(Dictionary<TaskId, UndoneRun> runs) =>
-            ([.. runs.Keys.Order()], (in task) => runs[task.Id]);
     }
 
     /// <summary>
@@ -261,9 +257,6 @@ internal enum Undone
 
     /// <summary>Runs of any task that were skipped at their deadline.</summary>
     Expired,
-
-    /// <summary>Tasks with a success whose response was still open at the timeout.</summary>
-    CutOff,
 
     /// <summary>Dismissed runs of periodic tasks that a person has sent again, and that have failed.</summary>
     FailedAgain,

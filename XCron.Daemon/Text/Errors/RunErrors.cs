@@ -152,6 +152,13 @@ internal static class RunErrors
 
     public static readonly RunError HttpStatus = new("http", "HTTP *", "HTTP {0}");
 
+    public static readonly RunError HungUp = new(
+        "in_doubt", "xcron hung up after * s (callback.timeout), before the end of the response",
+        "{0} 秒后（callback.timeout）响应仍未结束，xcron 已断开连接");
+
+    public static readonly RunError NodeStopped = new(
+        "node", "the node stopped before the response (drain_timeout)", "节点在收到响应之前停止（drain_timeout）");
+
     // These two are about nodes, and no run has them.
     public static readonly RunError OwnCertificateExpired = new("tls", "its own certificate has expired", "它自己的证书已过期");
 
@@ -160,7 +167,7 @@ internal static class RunErrors
 
     /// <summary>The entries that are not in the frozen list of patterns. They are tried after that list.</summary>
     public static readonly RunError[] Added =
-        [RetryAfterCut, BeforeRestore, HttpStatus, OwnCertificateExpired, StoppingTooLong];
+        [RetryAfterCut, BeforeRestore, HttpStatus, HungUp, NodeStopped, OwnCertificateExpired, StoppingTooLong];
 }
 
 /// <summary>One kind of stored error, in both languages.</summary>

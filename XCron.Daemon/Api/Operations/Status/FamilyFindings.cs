@@ -25,7 +25,6 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         .Concat(Find(Undone.OnLateNode).Select(family => (family.IsProblem, Found: OfWaiting(family))))
         .Concat(Find(Undone.Paused).Select(family => (family.IsProblem, Found: OfPaused(family))))
         .Concat(Find(Undone.Expired).Select(family => (family.IsProblem, Found: OfExpired(family))))
-        .Concat(Find(Undone.CutOff).Select(static one => (one.IsProblem, Found: Of(FindingKinds.ResponseCutOff, one))))
         .Concat(Find(Undone.FailedAgain).Select(family => (family.IsProblem, Found: OfFailedRetry(family))));
 
     public long CountLateRetries() =>

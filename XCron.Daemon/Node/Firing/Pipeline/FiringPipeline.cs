@@ -116,6 +116,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
         Maker = new AttemptMaker(check, Attempts, _sender, results, Results, time, metrics, logger);
         Dispatcher = new AttemptDispatcher(tasks, check, Attempts, Maker, options, time, logger, _start);
+        Maker.TryMoveSlow = Dispatcher.TryMoveSlow;
     }
 
     /// <summary>While this is true, no schedule is moved back: the clock may have been set back by mistake.</summary>

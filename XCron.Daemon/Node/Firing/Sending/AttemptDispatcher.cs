@@ -33,8 +33,8 @@ internal sealed class AttemptDispatcher(
 
     // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other runners are idle.
     private readonly TargetSlots _slots = new(options.Slots, inbox.Endpoints);
-    private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.Slots.All)];
-    private readonly Stack<int> _idleRunners = new(Enumerable.Range(0, options.Slots.All));
+    private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.Slots.MaxOpen)];
+    private readonly Stack<int> _idleRunners = new(Enumerable.Range(0, options.Slots.MaxOpen));
     private bool _isStopping;
 
     // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
@@ -142,6 +142,19 @@ internal sealed class AttemptDispatcher(
         inbox.Nudge();
     }
 
+    /// <summary>Gives the slot of a slow call to the next attempt. False if there is no room for slow calls.</summary>
+    public bool TryMoveSlow(AttemptTicket ticket)
+    {
+        lock (_gate)
+        {
+            if (!_slots.TryMoveSlow(ticket))
+                return false;
+        }
+
+        inbox.Nudge();
+        return true;
+    }
+
     /// <summary>Call this at least once a second.</summary>
     public void Heartbeat()
     {
@@ -182,8 +195,9 @@ internal sealed class AttemptDispatcher(
     {
         // An attempt needs about twice the size of its definition, because the connection needs buffers. Each slot
         // stands for an equal share of the memory. With shares of 1 MB, a definition of 1.5 MB takes 3 extra slots.
-        // An attempt of a queue with max_concurrent can also use the further slots that such queues share.
-        var slots = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
+        // An attempt of a queue with max_concurrent, or a slow call, can also use the further slots.
+        var slotsUnlessSlow = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
+        var slots = ticket.MayBeSlow ? options.Slots.MaxOpen : slotsUnlessSlow;
         var extraSlots = 2L * definitionBytes * slots / options.MaxConcurrentBytes;
         lock (_gate)
             _slots.Add(ticket with { ExtraSlots = ushort.CreateSaturating(extraSlots) });

@@ -87,6 +87,7 @@ internal sealed class AttemptInbox(FiringLoad load)
                 Limiter = limiter,
                 Lane = lane,
                 QueueSlots = record.Queue?.Limits.MaxConcurrent ?? 0,
+                MayBeSlow = SlowCalls.ArePossible(record.Definition),
             };
             _filling.Add(new GrantedAttempt(ticket, record.DefinitionBytes.Length));
             isFirst = _filling.Count == 1;

@@ -8,6 +8,7 @@ using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Sending;
@@ -29,6 +30,9 @@ internal sealed class AttemptMaker(
 
     /// <summary>Finds out whether attempts fail because of this node. Set before the first attempt.</summary>
     public IAttemptWatch? Watch { get; set; }
+
+    /// <summary>See <see cref="AttemptDispatcher.TryMoveSlow"/>. Set before the first attempt.</summary>
+    public Func<AttemptTicket, bool> TryMoveSlow { get; set; } = static _ => false;
 
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
     /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>
@@ -61,14 +65,44 @@ internal sealed class AttemptMaker(
         using var span = RunTrace.StartAttempt(record, definition);
         var traceParent = RunTrace.Parent(span, record.Id, record.Run!.Sequence);
         var route = new AttemptRoute(permit.MayWrite);
-        var answer = await sender.SendAsync(record, definition, traceParent, route, stopping);
+        var sending = sender.SendAsync(record, definition, traceParent, route, stopping);
+        var answer = permit.Ticket.MayBeSlow ? await AwaitSlowAsync(sending.AsTask(), permit, startMs) : await sending;
         RunTrace.End(span, answer);
         return answer switch
         {
             { IsCutOff: true } => new SendOutcome.CutOff(),
+
+            // A slow call has left its lane, so it cannot wait there for another try.
+            { IsWithheld: true } or { IsShortage: true } when permit.IsSlow => new SendOutcome.GivenBack(),
             { IsWithheld: true } => permit.Withheld,
             { IsShortage: true } => new SendOutcome.Postponed(IsShortage: true),
             _ => new SendOutcome.Made(answer, startMs, time.GetElapsedTime(started), permit.HasWritten, route.Address),
+        };
+    }
+
+    /// <summary>Waits for a call that can become one of the <see cref="SlowCalls"/>.</summary>
+    private async Task<CallbackAnswer> AwaitSlowAsync(Task<CallbackAnswer> sending, SendPermit permit, long startMs)
+    {
+        while (!sending.IsCompleted && !permit.IsSlow)
+        {
+            await ((Task)sending).WaitAsync(TimeSpan.FromMilliseconds(SlowCalls.SlowAfterMs), time).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            permit.IsSlow = !sending.IsCompleted && TryMoveSlow(permit.Ticket);
+        }
+
+        if (permit.IsSlow)
+            inbox.Endpoints.Close(permit.Ticket.Lane);
+        var answer = await sending;
+        if (!answer.IsCutOff || !permit.HasWritten || permit.Record.Definition.IsSentAtMostOnce)
+            return answer;
+
+        // A node that stops does not wait for ten minutes. Without a result, the next owner would send the run again at
+        // once, while the service still works on it. So the attempt fails, and its retry waits for the timeout.
+        return answer with
+        {
+            IsCutOff = false,
+            Error = RunErrors.NodeStopped.English,
+            MayWorkUntilMs = startMs + permit.Definition.TimeoutMs,
         };
     }
 
@@ -79,9 +113,9 @@ internal sealed class AttemptMaker(
     {
         permit.Close(outcome);
         var ticket = permit.Ticket;
-        if (ticket.Request is { } request)
+        if (ticket.Request is { } request && !permit.IsSlow)
             EndRequest(permit, request, outcome);
-        if (outcome is not SendOutcome.Postponed)
+        if (outcome is not SendOutcome.Postponed && !permit.IsSlow)
             inbox.Endpoints.Close(ticket.Lane);
         switch (outcome)
         {
@@ -143,7 +177,7 @@ internal sealed class AttemptMaker(
         { IsOk: true } => isJob ? ReplyKind.JobTaken : ReplyKind.Success,
         { ErrorType: "timeout" } or { HasHungUp: true } => ReplyKind.Timeout,
         // A response that forbids a retry fails the run, but shows that the service works.
-        { IsFinal: true, IsInDoubt: false, HttpStatus: not 0 } => ReplyKind.Success,
+        { IsFinal: true, IsInDoubt: false, IsUnreported: false, HttpStatus: not 0 } => ReplyKind.Success,
         { HttpStatus: 502 or 504 } => ReplyKind.GatewayError,
         { HttpStatus: 0 or 429 or 503 } => ReplyKind.Refusal,
         _ => ReplyKind.Failure,

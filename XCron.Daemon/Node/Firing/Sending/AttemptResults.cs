@@ -41,7 +41,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var result = EndedNow(record, outcome);
         result.StartMs = made.StartMs;
         result.HttpStatus = answer.HttpStatus;
-        result.HungUp = answer.HasHungUp;
+        result.HungUp = answer.WarnsOfHangUp;
         if (outcome != AttemptOutcome.Succeeded)
             result.Address = made.Address?.ToString() ?? "";
         if (!answer.IsOk)
@@ -93,6 +93,8 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         if (latest.Definition.RetryForMs != definition.RetryForMs)
             definition = EncodedDefinition.Decode(latest.DefinitionBytes);
         result.RetryAtMs = retries.RetryAtMs(definition, latest, answer, made.StartMs, result.EndMs, tasks.Version);
+        if (result.RetryAtMs != 0)
+            result.RetryAtMs = Math.Max(result.RetryAtMs, answer.MayWorkUntilMs);
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
         var retriesWithRetryFor = definition.RetryForMs != 0 && result.RetryAtMs != 0;
         if (retriesWithRetryFor && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)

@@ -28,6 +28,9 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>The max_concurrent of its queue when it was granted, or 0.</summary>
     public int QueueSlots { get; init; }
 
+    /// <summary>Whether its call can become one of the <see cref="SlowCalls"/>.</summary>
+    public bool MayBeSlow { get; init; }
+
     /// <summary>Whether its slot is one of <see cref="SlotLimits.ForQueues"/>.</summary>
     public bool HasQueueSlot { get; init; }
 

@@ -45,6 +45,9 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     /// <summary>Whether the connection got as far as the first byte of the request.</summary>
     public bool HasWritten => _rate == RateVerdict.Allowed;
 
+    /// <summary>Whether it is one of the <see cref="SlowCalls"/>, and has left its target and its endpoint.</summary>
+    public bool IsSlow { get; set; }
+
     /// <summary>The outcome of an attempt for which <see cref="MayWrite"/> returned false.</summary>
     public SendOutcome Withheld =>
         _rate == RateVerdict.Refused ? new SendOutcome.GivenBack() : new SendOutcome.Postponed();

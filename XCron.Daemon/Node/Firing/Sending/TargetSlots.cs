@@ -11,7 +11,8 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// A target never takes more slots than it leaves free, so that stuck targets leave room for others (the dynamic
 /// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the slots is reserved for targets that have
 /// none yet, one for each. So of 256 slots, a single target can get at most half of 192. The attempts of a queue with a
-/// max_concurrent first take the further slots of <see cref="SlotLimits.ForQueues"/>.
+/// max_concurrent first take the further slots of <see cref="SlotLimits.ForQueues"/>. <see cref="SlowCalls"/> move to
+/// those slots too, and then no longer count for their target.
 /// </remarks>
 internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 {
@@ -21,9 +22,12 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     // than its own limit (Slots), is here once. A target whose limit has fallen since it entered can be here too.
     private readonly Queue<CallbackTarget> _ring = new();
 
+    // The attempts in flight that have moved to a further slot.
+    private readonly HashSet<AttemptTicket> _slow = [];
+
     // A large attempt takes several slots, so these can be negative.
     private int _free = limits.MaxConcurrent;
-    private int _freeForQueues = limits.ForQueues;
+    private int _freeFurther = limits.Further;
 
     public int Waiting { get; private set; }
 
@@ -61,7 +65,8 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     /// <summary>Takes the next attempt that has a slot. <see cref="Done"/> returns the slot.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        var hasFreeSlot = _free > 0 || _freeForQueues > 0;
+        var hasQueueSlot = limits.ForQueues > 0 && _freeFurther > 0;
+        var hasFreeSlot = _free > 0 || hasQueueSlot;
         for (var unvisited = hasFreeSlot ? _ring.Count : 0; unvisited > 0; unvisited--)
         {
             target = _ring.Dequeue();
@@ -72,7 +77,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             // reserved quarter (Kept). "Own" slots are those of the node, as opposed to the further slots for queues.
             var isWithinShare = target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept;
             var hasOwnSlot = _free > 0 && isWithinShare;
-            if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot: _freeForQueues > 0, out ticket))
+            if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot, out ticket))
             {
                 InFlight++;
                 FreeOf(ticket) -= 1 + ticket.ExtraSlots;
@@ -104,11 +109,34 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
         }
     }
 
+    /// <summary>
+    /// Moves an attempt in flight to a further slot, if one is free. For its target and its endpoint, its request has
+    /// then ended. <see cref="Done"/> must still follow.
+    /// </summary>
+    public bool TryMoveSlow(in AttemptTicket ticket)
+    {
+        if (_freeFurther <= 0)
+            return false;
+        _freeFurther -= 1 + ticket.ExtraSlots;
+        _slow.Add(ticket);
+        endpoints.End(ticket.Lane, ticket.Request!.Value, new Reply(ReplyKind.Slow, SlowCalls.SlowAfterMs), queue: "");
+        Leave(_targets[ticket.Lane.Endpoint.Id.Target], ticket);
+        return true;
+    }
+
     public void Done(CallbackTarget target, in AttemptTicket ticket)
+    {
+        InFlight--;
+        if (ticket.MayBeSlow && _slow.Remove(ticket))
+            _freeFurther += 1 + ticket.ExtraSlots;
+        else
+            Leave(target, ticket);
+    }
+
+    private void Leave(CallbackTarget target, in AttemptTicket ticket)
     {
         FreeOf(ticket) += 1 + ticket.ExtraSlots;
         target.Done(ticket);
-        InFlight--;
         if (ticket.Lane.Endpoint.AllRequests.Hangs)
             ShedHangingRetries(target);
         if (target is { InFlight: 0, Waiting: 0 })
@@ -117,7 +145,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             EnterRing(target);
     }
 
-    private ref int FreeOf(in AttemptTicket ticket) => ref ticket.HasQueueSlot ? ref _freeForQueues : ref _free;
+    private ref int FreeOf(in AttemptTicket ticket) => ref ticket.HasQueueSlot ? ref _freeFurther : ref _free;
 
     private void ShedHangingRetries(CallbackTarget target)
     {

@@ -120,8 +120,9 @@ internal sealed class CallbackEndpoint
         }
 
         if (reply.Kind == ReplyKind.Timeout)
-        {
             Brake.TimedOut(request, nowMs);
+        if (reply.Kind is ReplyKind.Timeout or ReplyKind.Slow)
+        {
             AllRequests.TimedOut(reply.TimeoutMs, nowMs);
             if (!lane.HasRetries)
                 WithoutRetries.TimedOut(reply.TimeoutMs, nowMs);

@@ -27,4 +27,10 @@ internal enum ReplyKind
     GatewayError,
 
     Timeout,
+
+    /// <summary>
+    /// The request goes on as one of the <see cref="SlowCalls"/>. It may hang or work, so it counts like a timeout for
+    /// the slots, and not for the brakes.
+    /// </summary>
+    Slow,
 }
