@@ -68,8 +68,9 @@ internal sealed partial record ResponseBody
         catch (Exception exception) when (exception is HttpRequestException or IOException
             or OperationCanceledException)
         {
-            // The connection is closed with the response.
-            end = cancellationToken.IsCancellationRequested ? ResponseEnd.Abandoned : ResponseEnd.Broken;
+            // The connection is closed with the response. A timeout just after its last byte has cut nothing off.
+            if (totalBytes != LengthOf(response))
+                end = cancellationToken.IsCancellationRequested ? ResponseEnd.Abandoned : ResponseEnd.Broken;
         }
 
         var kept = buffer.AsSpan(0, keptBytes).ToArray();
@@ -126,6 +127,14 @@ internal sealed partial record ResponseBody
         // Many servers declare ISO-8859-1 by default and send UTF-8. Any bytes are valid in such a charset.
         var (first, second) = declared.IsSingleByte ? (Utf8, declared) : (declared, Utf8);
         return TryDecodeAs(body, isCut, first) ?? TryDecodeAs(body, isCut, second);
+    }
+
+    /// <summary>Null if the head does not say how long the body is.</summary>
+    private static long? LengthOf(HttpResponseMessage response)
+    {
+        if (response.StatusCode == HttpStatusCode.NoContent)
+            return 0;
+        return response.Headers.TransferEncodingChunked == true ? null : response.Content.Headers.ContentLength;
     }
 
     private static Encoding? DeclaredIn(string text) =>
