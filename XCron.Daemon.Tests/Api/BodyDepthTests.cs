@@ -49,7 +49,7 @@ internal sealed class BodyDepthTests
     {
         var asText = JsonSerializer.Serialize(Deep(depth).Insert(1, "\n"));
 
-        var import = await _host.PostAsync("/xcron/import", $$"""
+        var import = await _host.PostAsync("/xcron/import?paused=false", $$"""
             {"task_id":"7","task":{{Create(Deep(depth))}} }
             {"task_id":"8","body_text":{{asText}},"task":{{Create(null)}} }
             {"task_id":"9","task":{{Create("{}")}} }
@@ -71,7 +71,7 @@ internal sealed class BodyDepthTests
         await context.Response.CompleteAsync();
         var export = Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
 
-        var import = await new ApiHost(state: ApiHost.NewState()).PostAsync("/xcron/import", export);
+        var import = await new ApiHost(state: ApiHost.NewState()).PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(2), import.Text);
     }

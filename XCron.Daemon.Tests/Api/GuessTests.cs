@@ -64,7 +64,8 @@ internal sealed partial class GuessTests
     {
         using var world = new Jobs.JobWorld();
 
-        await world.DoAsync("import", $$$"""{"task_id": "7", "task": {"format": "+1h", {{{Callback}}} }}""");
+        await world.DoAsync(
+            "import?paused=false", $$$"""{"task_id": "7", "task": {"format": "+1h", {{{Callback}}} }}""");
 
         Assert.That((await world.GetAsync("queryTask?task_id=7")).GetProperty("type").GetInt32(), Is.EqualTo(2));
     }
@@ -77,7 +78,8 @@ internal sealed partial class GuessTests
         using var world = new Jobs.JobWorld();
         var task = $$"""{{{type}} "format": "1799999000", {{Callback}} }""";
 
-        var import = await world.DoAsync("import", $$"""{"task_id":"7","create_time":"1799990000","task":{{task}}}""");
+        var import = await world.DoAsync(
+            "import?paused=false", $$"""{"task_id":"7","create_time":"1799990000","task":{{task}}}""");
 
         Assert.That(world.Calls.Select(static call => call.Time), Is.EqualTo(["1799999000"]), import.ToString());
     }

@@ -47,6 +47,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public SharedPauses Pauses { get; } = new();
 
+    public RestorePauses RestorePauses { get; } = new();
+
     public FailureLog Failures { get; } = new();
 
     public Journal Journal { get; } = new(static () => ClusterVersions.Newest);

@@ -215,7 +215,7 @@ internal sealed class ListTasksEndpointTests
         long id, string more = "", string what = """ "type":2,"format":"+30m" """, string url = "http://a.test/x")
     {
         var answer = await _host.PostAsync(
-            "/xcron/import",
+            "/xcron/import?paused=false",
             $$$"""{"task_id":"{{{id}}}","task":{{{{what}}},"callback":{"url":"{{{url}}}"}{{{more}}}}}""");
         Assert.That(answer.Code, Is.Zero, answer.Text);
     }

@@ -129,7 +129,7 @@ internal sealed class MemoryReservationTests
         var (state, host) = NewHost();
         var lines = Enumerable.Range(1, 256).Select(static id => $$"""{"task_id": "{{id}}", "task": {{Large}} }""");
 
-        var answer = await host.PostAsync("/xcron/import", string.Join('\n', lines));
+        var answer = await host.PostAsync("/xcron/import?paused=false", string.Join('\n', lines));
 
         Assert.That(answer.Code, Is.EqualTo(1051));
         AssertFull(state, host);
@@ -154,8 +154,8 @@ internal sealed class MemoryReservationTests
         }
 
         var backup = await BackupAsync(host);
-        var dry = await other.PostAsync("/xcron/import?dry_run=true", backup);
-        var real = await other.PostAsync("/xcron/import", backup);
+        var dry = await other.PostAsync("/xcron/import?paused=false&dry_run=true", backup);
+        var real = await other.PostAsync("/xcron/import?paused=false", backup);
 
         Assert.That((dry.Code, real.Code), Is.EqualTo((0, 0)), dry.Text + real.Text);
         Assert.That(restored.Counters.Scheduled, Is.EqualTo(state.Counters.Scheduled));

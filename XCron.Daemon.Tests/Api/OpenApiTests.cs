@@ -88,7 +88,8 @@ internal sealed class OpenApiTests
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
-        ("runTask", "post", "task_id name scheduled_time again body text note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("runTask", "post", "task_id name scheduled_time again extra body text note",
+            [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "listRuns",
             "get",

@@ -122,7 +122,7 @@ internal sealed class QueueEndpointsTests
         foreach (var name in (string[])["a", "b"])
         {
             await _host.PostAsync(Create, Task(name, "pay"));
-            await _host.PostAsync("/xcron/runTask", $$"""{"name":"{{name}}"}""");
+            await _host.PostAsync("/xcron/runTask", $$"""{"name":"{{name}}","extra":true}""");
         }
 
         var task = await _host.GetAsync("/xcron/queryTask?name=a");

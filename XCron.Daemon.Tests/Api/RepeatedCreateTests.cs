@@ -58,8 +58,8 @@ internal sealed class RepeatedCreateTests
         _host.Time.NowMs += 60_000;
         var late = await _host.PostAsync(Path, Again);
         var other = new ApiHost(state: ApiHost.NewState());
-        await other.PostAsync("/xcron/import", Line(First));
-        var import = await other.PostAsync("/xcron/import", Line(Again));
+        await other.PostAsync("/xcron/import?paused=false", Line(First));
+        var import = await other.PostAsync("/xcron/import?paused=false", Line(Again));
 
         using (Assert.EnterMultipleScope())
         {
@@ -83,7 +83,7 @@ internal sealed class RepeatedCreateTests
             Path, create.Replace("\"X-b\":\"1\",\"x-A\":\"2\"", "\"x-A\":\"2\",\"X-b\":\"1\""));
         var otherCase = await _host.PostAsync(Path, create.Replace("X-b", "x-B"));
         var other = await _host.PostAsync(Path, create.Replace("X-b", "X-c"));
-        var import = await _host.PostAsync("/xcron/import", line);
+        var import = await _host.PostAsync("/xcron/import?paused=false", line);
 
         using (Assert.EnterMultipleScope())
         {

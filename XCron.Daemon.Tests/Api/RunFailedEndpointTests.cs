@@ -143,7 +143,7 @@ internal sealed class RunFailedEndpointTests
         Assert.That(again.Data.GetProperty("existing").GetBoolean(), Is.True);
 
         Task<ApiAnswer> RunAsync(string time) =>
-            running.Host.PostAsync("/xcron/runTask", $$"""{"name":"pay","scheduled_time":"{{time}}"}""");
+            running.Host.PostAsync("/xcron/runTask", $$"""{"name":"pay","scheduled_time":"{{time}}","extra":true}""");
     }
 
     [Test]

@@ -35,7 +35,7 @@ internal sealed class ScheduleFormatTests
     {
         var line = $$"""{"task_id":"7","create_time":"1700000000","task":{{TaskOf(FromAws)}} }""";
 
-        var imported = await _host.PostAsync("/xcron/import", line);
+        var imported = await _host.PostAsync("/xcron/import?paused=false", line);
         var repeated = await _host.PostAsync("/xcron/createTask", TaskOf(FromAws));
         var updated = await _host.PostAsync(
             "/xcron/updateTask", $$"""{"name":"job","format":"{{FromAws}}","timezone":"UTC"}""");

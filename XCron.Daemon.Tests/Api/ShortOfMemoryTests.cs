@@ -31,7 +31,7 @@ internal sealed class ShortOfMemoryTests
         var created = await _host.PostAsync("/xcron/createTask", other);
         var again = await _host.PostAsync("/xcron/createTask", Create);
         var batch = await _host.PostAsync("/xcron/createTasks", $$"""{"tasks":[{{other}},{{Create}}]}""");
-        var import = await _host.PostAsync("/xcron/import", $$"""{"task_id":"7","task":{{other}}}""");
+        var import = await _host.PostAsync("/xcron/import?paused=false", $$"""{"task_id":"7","task":{{other}}}""");
 
         var results = batch.Data.GetProperty("results");
         using (Assert.EnterMultipleScope())
@@ -80,8 +80,8 @@ internal sealed class ShortOfMemoryTests
     [Test]
     public async Task A_task_can_be_run_by_hand_once_but_gets_no_further_open_runs()
     {
-        const string First = """{"name":"pay","scheduled_time":"1700000000"}""";
-        const string Second = """{"name":"pay","scheduled_time":"1700000001"}""";
+        const string First = """{"name":"pay","scheduled_time":"1700000000","extra":true}""";
+        const string Second = """{"name":"pay","scheduled_time":"1700000001","extra":true}""";
         _host.NoMemory = null;
         await _host.PostAsync("/xcron/updateTask", """{"name":"pay","async":{"timeout":60}}""");
         _host.NoMemory = NoMemory;

@@ -71,9 +71,9 @@ internal sealed class TaskWarningsTests
             {"task_id":"2","task":{{TaskOf("b", Ambiguous)}} }
             """;
 
-        var tried = await _host.PostAsync("/xcron/import?dry_run=true", lines);
-        var imported = await _host.PostAsync("/xcron/import", lines);
-        await _host.PostAsync("/xcron/import", lines);
+        var tried = await _host.PostAsync("/xcron/import?paused=false&dry_run=true", lines);
+        var imported = await _host.PostAsync("/xcron/import?paused=false", lines);
+        await _host.PostAsync("/xcron/import?paused=false", lines);
 
         Assert.That(WarningsOf(imported), Is.EqualTo(WarningsOf(tried)).And.One.StartsWith("line 2: "));
         Assert.That(_host.Warned.Select(static task => task.Value), Is.EqualTo([2L]));

@@ -37,7 +37,7 @@ internal sealed class ZoneCaseTests
         const long Day = 86_400, OneInTokyo = 16 * 3600;
         var line = $$"""{"task_id": "7", "create_time": "1700000000", "task": {{TaskOf(fields)}} }""";
 
-        var imported = await _host.PostAsync("/xcron/import", line);
+        var imported = await _host.PostAsync("/xcron/import?paused=false", line);
         var repeated = await _host.PostAsync("/xcron/createTask", TaskOf(fields));
         var updated = await _host.PostAsync("/xcron/updateTask", $$"""{"name": "job", "deadline": 60, {{fields}}}""");
         var task = (await _host.GetAsync("/xcron/queryTask?name=job")).Data;

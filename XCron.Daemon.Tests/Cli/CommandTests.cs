@@ -98,6 +98,20 @@ internal sealed class CommandTests : CommandFixture
     }
 
     [Test]
+    public async Task An_order_that_has_yet_to_run_is_run_only_with_extra_or_by_a_new_time()
+    {
+        await PostAsync(
+            "createTask", $$$"""{"name": "early/1", "format": "+1h", "callback": {"url": "{{{Receiver.Url}}}/ok"}}""");
+
+        var refused = await Pipe.RunAsync("run", "early/1");
+        var extra = await Pipe.RunAsync("run", "early/1", "--extra", "--wait");
+        var moved = await Pipe.RunAsync("update", "early/1", "--schedule", "+0s", "--yes");
+
+        Assert.That(refused.Errors, Does.Contain("xcron update early/1 --schedule +0s"));
+        Assert.That((extra.Exit, moved.Exit), Is.EqualTo((0, 0)), extra.Errors + moved.Errors);
+    }
+
+    [Test]
     public async Task Run_with_wait_exits_with_the_outcome_and_again_repeats_the_failed_run()
     {
         var id = await CreateAsync("again/settle", "/fail");

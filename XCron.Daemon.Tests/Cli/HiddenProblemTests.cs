@@ -16,7 +16,7 @@ internal sealed class HiddenProblemTests : CommandFixture
              "task": {"type": 1, "format": "@after a", "name": "pay/b", "callback": {{callback}} } }
             """;
         var team = Pipe with { Variables = new() { ["XCRON_API_KEY"] = TeamKey } };
-        await PostAsync("import", file, isRefused: true);
+        await PostAsync("import?paused=false", file, isRefused: true);
 
         var (broken, own) = (await Pipe.RunAsync("status"), await team.RunAsync("status"));
         await CreateAsync("a");

@@ -117,7 +117,7 @@ internal sealed class InOrderCommandTests : CommandFixture
     {
         await ImportAsync($"{team}/night", "0 1 * * *", "01T01", state: "paused");
         await PostAsync(
-            "import",
+            "import?paused=false",
             $$"""
             {"task_id": "{{++_lastId}}", "create_time": "2019-12-01T00:00:00Z", "ledger": {"done_within": 60},
             "task": {"type": 1, "name": "{{team}}/check", "format": "@after {{team}}/night", "in_order": true,
@@ -128,7 +128,7 @@ internal sealed class InOrderCommandTests : CommandFixture
     private async Task ImportAsync(string name, string format, string due, string more = "", string state = "scheduled")
     {
         await PostAsync(
-            "import",
+            "import?paused=false",
             $$"""
             {"task_id": "{{++_lastId}}", "state": "{{state}}", "due_time": "2020-01-{{due}}:00:00Z",
             "ledger": {"done_within": 60}, "task": {"type": 1, "name": "{{name}}", "format": "{{format}}", {{more}}

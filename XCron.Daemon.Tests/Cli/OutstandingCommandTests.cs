@@ -11,7 +11,7 @@ internal sealed class OutstandingCommandTests : CommandFixture
     {
         // Three days of a paused task, as a backup has them, so that the test waits for no deadline.
         await PostAsync(
-            "import",
+            "import?paused=false",
             $$$"""
             {"task_id": "7", "state": "paused", "due_time": "4102444800", "ledger": {"done_within": 60}, "debts": [
             {{{string.Join(',', ((int[])[1, 2, 3]).Select(DebtOf))}}}], "task": {"type": 1, "name": "pay/settle",
@@ -44,7 +44,7 @@ internal sealed class OutstandingCommandTests : CommandFixture
     public async Task A_pause_is_a_notice_and_a_resume_says_what_it_starts()
     {
         await PostAsync(
-            "import",
+            "import?paused=false",
             $$$"""
             {"task_id": "8", "state": "paused", "due_time": "2020-02-29T01:00:00Z", "task": {"type": 1,
             "name": "shop/leap", "format": "0 1 29 2 *", "callback": {"url": "{{{Receiver.Url}}}/ok"} } }

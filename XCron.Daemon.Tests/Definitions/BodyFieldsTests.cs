@@ -35,7 +35,7 @@ internal sealed class BodyFieldsTests
             await saved.Response.CompleteAsync();
             hosts.Add(new ApiHost(state: ApiHost.NewState()));
             var answer = await hosts[^1].SendAsync(
-                ApiHost.Request("POST", "/xcron/import", ((MemoryStream)saved.Response.Body).ToArray()));
+                ApiHost.Request("POST", "/xcron/import?paused=false", ((MemoryStream)saved.Response.Body).ToArray()));
             Assert.That(answer.Code, Is.Zero, answer.Text);
         }
 

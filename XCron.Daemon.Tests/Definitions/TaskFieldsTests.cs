@@ -79,7 +79,7 @@ internal sealed class TaskFieldsTests
         await export.Response.CompleteAsync();
 
         var answer = await other.SendAsync(
-            ApiHost.Request("POST", "/xcron/import", ((MemoryStream)export.Response.Body).ToArray()));
+            ApiHost.Request("POST", "/xcron/import?paused=false", ((MemoryStream)export.Response.Body).ToArray()));
 
         Assert.That(answer.Code, Is.Zero, answer.Text);
         Assert.That(DefinitionIn(other), Is.EqualTo(DefinitionIn(host)));
@@ -153,7 +153,7 @@ internal sealed class TaskFieldsTests
         var host = new ApiHost(state: ApiHost.NewState());
         await host.PostAsync("/xcron/setQueue", """{"name":"pay"}""");
         await host.PostAsync("/xcron/setCalendar", """{"name":"cn"}""");
-        await host.PostAsync("/xcron/import", Needed);
+        await host.PostAsync("/xcron/import?paused=false", Needed);
         return host;
     }
 

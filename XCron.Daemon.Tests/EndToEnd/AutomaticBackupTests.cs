@@ -89,7 +89,7 @@ internal sealed class AutomaticBackupTests : DaemonFixture
         var node = await Daemons.StartOneAsync(["--backup.to", folder]);
         var shell = new FakeShell(node.HttpAddress);
         await StatusShowsAsync(node, "2 problems", "cluster aaaaaaaa", "cluster bbbbbbbb");
-        await shell.RunAsync("restore", second, "--yes");
+        await shell.RunAsync("restore", second, "--paused=false", "--yes");
         await StatusShowsAsync(node, "1 problem", "cluster aaaaaaaa");
         await TypeNextAsync(shell);
 

@@ -47,7 +47,7 @@ internal sealed class BackupRecipeTests : DaemonFixture
     {
         await using var others = new DaemonGroup();
         var node = await others.StartOneAsync();
-        var plan = await TypeAsync("xcron restore xcron.jsonl --dry-run", node);
+        var plan = await TypeAsync("xcron restore xcron.jsonl --paused=false --dry-run", node);
 
         var output = await TypeAsync(Recipe("delete order/1001"), node);
 

@@ -30,7 +30,7 @@ internal sealed class DeletedDirectoryTests : DaemonFixture
         var backup = await node.SaveAsync("backup");
         await node.StopAsync(TimeSpan.FromSeconds(60));
         await node.StartAsync(DaemonProcess.ThisVersion);
-        await node.CallAsync("import", backup);
+        await node.CallAsync("import?paused=false", backup);
         await node.AssertHasTasksAsync([id]);
     }
 

@@ -36,7 +36,7 @@ internal sealed class LoneNodesTests : DaemonFixture
         await StartAsync(second);
         await ForAllAsync(static node => node.WaitUntilReadyAsync());
         await first.UntilMembersAsync(static members => members.Count(static member => member.IsVoter) == 3);
-        var import = await empty.PostAsync("/xcron/import", saved);
+        var import = await empty.PostAsync("/xcron/import?paused=false", saved);
 
         Assert.That(import.GetProperty("data").GetProperty("created").GetInt32(), Is.EqualTo(1), $"{import}");
         await ForAllAsync(node => node.AssertHasTasksAsync([kept]));

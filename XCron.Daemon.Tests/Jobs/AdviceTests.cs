@@ -78,12 +78,12 @@ internal sealed class AdviceTests : IDisposable
 
         await _world.DoAsync("resumeTask", """{"name": "night"}""");
         var problem = (await ProblemsAsync()).Single();
-        Assert.That(
-            (problem.Kind, problem.Tasks!.Single().Name), Is.EqualTo((FindingKinds.RestoreUnfinished, "month")));
+        Assert.That(problem.Kind, Is.EqualTo(FindingKinds.RestoreUnfinished));
+        Assert.That(problem.Tasks!.Select(static task => task.Name), Is.EqualTo(["month", "order"]));
         Assert.That(problem.Next!.Command, Is.EqualTo("xcron resume --paused-by restore --type periodic"));
 
         await _world.DoAsync("changeTasks", """{"action": "resume", "paused_by": "restore", "type": 1}""");
-        Assert.That(await ProblemsAsync(), Is.Empty);
+        Assert.That((await ProblemsAsync()).Single().Next!.Command, Is.EqualTo("xcron list --paused-by restore"));
         Assert.That(await _world.StateAsync("order"), Is.EqualTo("paused"));
     }
 
@@ -113,7 +113,7 @@ internal sealed class AdviceTests : IDisposable
         var failed = (await _world.OnJobAsync("runTask")).GetProperty("run_id").GetString();
         await _world.PassAsync(5);
         await _world.OnJobAsync("deleteTask");
-        await _world.DoAsync("import", backup);
+        await _world.DoAsync("import?paused=false", backup);
 
         var listed = (await _world.GetAsync("listRuns?status=failed&name=job")).GetProperty("runs")[0];
         var next = (await _world.GetAsync("queryTask?name=job")).GetProperty("next_repair");

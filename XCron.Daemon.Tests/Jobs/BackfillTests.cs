@@ -151,7 +151,7 @@ internal sealed class BackfillTests : IDisposable
         }));
         await old.PassAsync(2);
 
-        await _world.DoAsync("import", await old.BackupAsync());
+        await _world.DoAsync("import?paused=false", await old.BackupAsync());
         Assert.That(_world.Tasks.FindByName("job")!.Runs.Count(static run => run.IsOfBackfill), Is.EqualTo(2));
         await _world.OnJobAsync("backfill", isCancelled ? "\"cancel\": true" : Past);
         await _world.PassAsync(40);
@@ -218,7 +218,7 @@ internal sealed class BackfillTests : IDisposable
         await _world.OnJobAsync("backfill", again);
         await _world.PassAsync(2);
         using var restored = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
         await _world.OnJobAsync("pauseTask");
 
         foreach (var world in (JobWorld[])[_world, restored])
@@ -251,7 +251,7 @@ internal sealed class BackfillTests : IDisposable
         await _world.PassAsync(5);
         await _world.DoAsync("changeTasks", """{"action": "delete", "type": 1}""");
 
-        await _world.DoAsync("import", backup);
+        await _world.DoAsync("import?paused=false", backup);
 
         var backfill = (await _world.GetAsync("queryTask?name=job")).GetProperty("backfill");
         Assert.That(backfill.GetProperty("stopped_by").GetString(), Is.EqualTo("restore"));

@@ -88,7 +88,9 @@ internal sealed class ChangeWarningsTests
             "apply", Request("\"dry_run\": true", Item("job", "@after new"), Item("new", after, Watched)));
         var updated = await world.OnJobAsync("updateTask", $"\"format\": \"{after}\"");
 
-        Assert.That((string[])[WarningsOf(asFollower), WarningsOf(updated)], Has.All.Match(warning));
+        // A new hour of the task itself gives the day no second run.
+        Assert.That(WarningsOf(asFollower), Does.Match(warning));
+        Assert.That(WarningsOf(updated), Does.Match(warning.Contains("a second time") ? "^$" : warning));
     }
 
     [Test]

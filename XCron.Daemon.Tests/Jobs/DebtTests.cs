@@ -99,7 +99,7 @@ internal sealed class DebtTests : IDisposable
 
         using var restored = new JobWorld { Respond = _world.Respond };
         restored.Clock.Advance(60_000);
-        await restored.DoAsync("import", await _world.BackupAsync(call));
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync(call));
 
         const string Rows = "job 10 failed, job 20 skipped, job 30 skipped, job 50 skipped";
         using var _ = Assert.EnterMultipleScope();
@@ -157,7 +157,7 @@ internal sealed class DebtTests : IDisposable
         await _world.PassAsync(16);
 
         using var restored = new JobWorld();
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
 
         Assert.That(await restored.OutstandingAsync(), Is.EqualTo("next 10 paused"));
     }
@@ -468,7 +468,7 @@ internal sealed class DebtTests : IDisposable
         await _world.PassAsync(40);
         using var restored = new JobWorld();
 
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
 
         Assert.That(await restored.OutstandingAsync(), Is.EqualTo("job 10 paused, job 20 paused"));
     }

@@ -115,7 +115,7 @@ internal sealed class DeletedRetryTests
     private static async Task DeleteAndRestoreAsync(JobWorld world, string backup)
     {
         await world.DoAsync("deleteTask", Job);
-        await world.DoAsync("import", backup);
+        await world.DoAsync("import?paused=false", backup);
         await world.SeededAsync();
     }
 

@@ -23,7 +23,7 @@ internal sealed class DoneOnceTests : IDisposable
         await _world.BackfillAsync(-9, -7);
         using var restored = new JobWorld { Respond = _world.Respond };
         await restored.PassAsync(5);
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
         var world = restores ? restored : _world;
         world.Calls.Clear();
 
@@ -130,9 +130,8 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That(await world.OutstandingAsync("&name=next"), Is.EqualTo(owed));
     }
 
-    [TestCase(9, 1)]
-    [TestCase(16, 0)]
-    public async Task A_new_hour_warns_of_a_second_run_also_if_the_clock_is_behind_the_first(int hour, int nextDay)
+    [Test]
+    public async Task A_new_hour_gives_no_second_run_also_if_the_clock_is_behind_the_first([Values(9, 16)] int hour)
     {
         await _world.CreateAsync("job", "0 10 * * *", Watched);
         await _world.PassHoursAsync(3);
@@ -140,8 +139,8 @@ internal sealed class DoneOnceTests : IDisposable
 
         var answer = await _world.OnJobAsync("updateTask", $"\"format\": \"0 {hour} * * *\"");
 
-        Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(On(nextDay, hour) * 1000));
-        Assert.That($"{answer}".Contains("runs a second time"), Is.EqualTo(nextDay == 0));
+        Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(On(1, hour) * 1000));
+        Assert.That($"{answer}", Does.Not.Contain("runs a second time"));
     }
 
     [Test]
@@ -255,7 +254,8 @@ internal sealed class DoneOnceTests : IDisposable
         await _world.DoAsync("apply", Chain("job", ""));
         await _world.PassHoursAsync(48);
 
-        var answer = await _world.PostAsync("apply", Chain("daily", "").Insert(1, "\"dry_run\": true, "));
+        var moved = Chain("daily", "").Replace("0 4 * * *", "0 5 * * *", StringComparison.Ordinal);
+        var answer = await _world.PostAsync("apply", moved.Insert(1, "\"dry_run\": true, "));
 
         Assert.That(answer.Text, Does.Contain("give it renamed_from").And.Not.Contain("xcron backfill"));
     }
@@ -283,9 +283,9 @@ internal sealed class DoneOnceTests : IDisposable
     {
         await _world.CreateAsync("job", "+60s");
         var backup = await _world.BackupAsync();
-        await _world.OnJobAsync("runTask");
+        await _world.OnJobAsync("runTask", "\"extra\": true");
         using var restored = new JobWorld { Respond = _world.Respond };
-        await restored.DoAsync("import", backup);
+        await restored.DoAsync("import?paused=false", backup);
         await restored.PassAsync(62);
         await _world.PassAsync(62);
 

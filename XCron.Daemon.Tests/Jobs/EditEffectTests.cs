@@ -151,7 +151,7 @@ internal sealed class EditEffectTests : IDisposable
         using var other = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
         await other.PassAsync(65);
 
-        await other.DoAsync("import", await _world.BackupAsync("export"));
+        await other.DoAsync("import?paused=false", await _world.BackupAsync("export"));
         await other.OnJobAsync("resumeTask");
         await other.PassAsync(65);
 
@@ -272,7 +272,7 @@ internal sealed class EditEffectTests : IDisposable
         await PassHoursAsync(3);
         var lines = (await lost.BackupAsync("export")).Split('\n').Where(static line => line.Contains("in_order"));
 
-        var plan = await _world.DoAsync("import?replace=true&dry_run=true", string.Join('\n', lines));
+        var plan = await _world.DoAsync("import?paused=false&replace=true&dry_run=true", string.Join('\n', lines));
 
         Assert.That(
             WarningsOf(plan),

@@ -32,7 +32,7 @@ internal sealed class FollowerWorkTests
         await world.PassHoursAsync(24);
         await world.DoAsync("deleteTask", """{"name": "next"}""");
 
-        await world.DoAsync("import", backup);
+        await world.DoAsync("import?paused=false", backup);
 
         Assert.That((await world.RunsAsync("next")).Select(WorkOf), Is.EqualTo(["unknown"]));
         await AssertMayBeDoneAsync(world);
@@ -50,7 +50,7 @@ internal sealed class FollowerWorkTests
         await world.PassAsync(2);
         await world.DoAsync("changeTasks", """{"action": "delete", "type": 1}""");
 
-        await world.DoAsync("import", backup);
+        await world.DoAsync("import?paused=false", backup);
 
         await AssertMayBeDoneAsync(world);
     }

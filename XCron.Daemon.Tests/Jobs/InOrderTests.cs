@@ -347,7 +347,7 @@ internal sealed class InOrderTests : IDisposable
         using var lost = _world;
         _world = NewWorld();
         _world.Clock.Advance(lost.Clock.NowMs - JobWorld.StartMs + (laterSeconds * 1000L));
-        await _world.DoAsync("import", await lost.BackupAsync());
+        await _world.DoAsync("import?paused=false", await lost.BackupAsync());
     }
 
     private Task<JsonElement> OnTimeAsync(string call, int seconds, string more = "") =>

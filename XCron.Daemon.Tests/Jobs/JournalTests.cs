@@ -66,7 +66,7 @@ internal sealed class JournalTests : IDisposable
             .Replace("OPEN", open, StringComparison.Ordinal);
 
         await (call == "import"
-            ? _world.DoAsync("import?note=why", body)
+            ? _world.DoAsync("import?paused=false&note=why", body)
             : _world.DoAsync(call, $"{{\"note\": \"why\", {body.TrimStart()[1..]}"));
 
         var changes = await ChangesAsync();
@@ -244,10 +244,10 @@ internal sealed class JournalTests : IDisposable
         await used.PassAsync(1);
         await used.CreateAsync("job", "@daily");
 
-        await empty.DoAsync("import", backup);
-        await empty.DoAsync("import", backup);
-        await used.DoAsync("import", backup);
-        await used.DoAsync("import", backup);
+        await empty.DoAsync("import?paused=false", backup);
+        await empty.DoAsync("import?paused=false", backup);
+        await used.DoAsync("import?paused=false", backup);
+        await used.DoAsync("import?paused=false", backup);
 
         var restored = (await empty.GetAsync("listChanges?name=pay/1")).GetProperty("changes").EnumerateArray();
         var task = await empty.GetAsync("queryTask?name=pay/1");

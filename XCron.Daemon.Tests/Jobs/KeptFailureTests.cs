@@ -65,7 +65,7 @@ internal sealed class KeptFailureTests : IDisposable
             "replace" => _world.CreateAsync(Name, "+1h", "\"if_exists\": \"replace\""),
             "rename" => _world.DoAsync("updateTask", $$"""{"task_id": "{{id}}", "name": "{{Name}}"}"""),
             "apply" => _world.DoAsync("apply", $$"""{"set": "a", "tasks": [{{JobWorld.TaskOf(Name, "@every 1h")}}]}"""),
-            _ => _world.DoAsync("import", await other.BackupAsync()),
+            _ => _world.DoAsync("import?paused=false", await other.BackupAsync()),
         });
 
         Assert.That((IsThere, _world.Tasks.Find(former) is null), Is.EqualTo((true, true)));
@@ -139,7 +139,7 @@ internal sealed class KeptFailureTests : IDisposable
         if (isNameTaken)
             await other.CreateAsync(Name, "+1h");
 
-        await other.DoAsync("import", await _world.BackupAsync());
+        await other.DoAsync("import?paused=false", await _world.BackupAsync());
 
         Assert.That(await other.StateAsync(Name), Is.EqualTo(isNameTaken ? "scheduled" : "failed"));
     }

@@ -85,9 +85,9 @@ internal sealed class ManualTaskTests : IDisposable
         Assert.That(await _world.StateAsync("job"), Is.EqualTo("scheduled"));
     }
 
-    [TestCase("backup", "import")]
-    [TestCase("export", "import")]
-    [TestCase("backup", "import?replace=true")]
+    [TestCase("backup", "import?paused=false")]
+    [TestCase("export", "import?paused=false")]
+    [TestCase("backup", "import?paused=false&replace=true")]
     public async Task It_survives_a_restore(string save, string load)
     {
         await _world.CreateAsync("job", "@manual");
@@ -95,7 +95,7 @@ internal sealed class ManualTaskTests : IDisposable
         await _world.OnJobAsync("runTask");
         using var other = new JobWorld { Respond = _world.Respond };
         await other.PassAsync(1);
-        if (load != "import")
+        if (load != "import?paused=false")
         {
             await other.CreateAsync("job", "@manual");
             await other.OnJobAsync("runTask");

@@ -34,7 +34,7 @@ internal sealed class NodeChangeTests
         foreach (var call in (string[])["addPeer", "transferLeader", "drainPeer", "drainPeer", "removePeer"])
             await world.DoAsync(call, Second);
         var stranger = await world.PostAsync("drainPeer", """{"host": "10.0.0.9:8899"}""");
-        await restored.DoAsync("import", await world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await world.BackupAsync());
 
         var changes = (await restored.GetAsync("listChanges?name=10.0.0.2:8899")).GetProperty("changes");
         Assert.That(

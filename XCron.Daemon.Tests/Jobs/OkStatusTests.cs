@@ -39,7 +39,7 @@ internal sealed class OkStatusTests : IDisposable
         await _world.DoAsync("createTask", TaskWith("\"ok_status\": [302, 409]"));
         using var restored = new JobWorld();
 
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
 
         Assert.That($"{await restored.GetAsync("queryTask?name=job")}", Does.Contain("\"ok_status\":[302,409]"));
     }

@@ -87,7 +87,10 @@ internal sealed class OneListTests
         var overdue = await ListAsync();
         await SkipAsync(minutes: 30);
 
-        Assert.That((early, overdue, await ListAsync()), Is.EqualTo(("", "- runs_paused order/* 2", later)));
+        const string Restore = "! restore_unfinished 2";
+        Assert.That(
+            (early, overdue, await ListAsync()),
+            Is.EqualTo((Restore, $"{Restore}, - runs_paused order/* 2", $"{Restore}, {later}")));
     }
 
     [Test]

@@ -60,7 +60,7 @@ internal sealed class OpenFailureTests : IDisposable
         await _world.PassAsync(9);
         using var restored = new JobWorld();
 
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
         await restored.SeededAsync();
 
         Assert.That(await _world.StatusesAsync("settle"), Is.EqualTo("running skipped skipped"));
@@ -145,7 +145,7 @@ internal sealed class OpenFailureTests : IDisposable
         using var restored = new JobWorld();
         await restored.PassAsync(4);
 
-        await restored.DoAsync("import", await _world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync());
         await restored.SeededAsync();
 
         Assert.That((await restored.GetAsync("listRuns")).GetProperty("complete").GetBoolean(), Is.False);

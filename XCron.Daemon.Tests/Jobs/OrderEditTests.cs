@@ -220,7 +220,7 @@ internal sealed class OrderEditTests : IDisposable
     public async Task A_new_task_warns_about_the_stored_tasks_that_need_it([Values("true", "false")] string dryRun)
     {
         await DoAsync("setCalendar", "{'name': 'bank'}");
-        await DoAsync("import", $"{{'task_id': '7', 'task': {Month.ReplaceLineEndings("")}}}");
+        await DoAsync("import?paused=false", $"{{'task_id': '7', 'task': {Month.ReplaceLineEndings("")}}}");
 
         var needed = TaskOf("check", "@daily", $"{Head}, 'calendar': 'bank', 'dry_run': {dryRun}");
 
@@ -232,7 +232,7 @@ internal sealed class OrderEditTests : IDisposable
     {
         var line = $"{{'task_id': '7', 'task': {Month.ReplaceLineEndings("")}}}";
         Assert.That(await DoAsync("import?dry_run=true", line), Does.Match("month.*check.*does not exist"));
-        Assert.That(await DoAsync("import", line), Does.Match("month.*check.*does not exist"));
+        Assert.That(await DoAsync("import?paused=false", line), Does.Match("month.*check.*does not exist"));
         Assert.That(await CountBrokenAsync(), Is.EqualTo(1));
 
         await DoAsync("createTask", Job);
@@ -254,7 +254,7 @@ internal sealed class OrderEditTests : IDisposable
         var file = string.Join('\n', isReversed ? Enumerable.Reverse(lines) : lines);
         Replace(new JobWorld());
 
-        Assert.That(await DoAsync("import?dry_run=true", file) + await DoAsync("import", file), Is.Empty);
+        Assert.That(await DoAsync("import?dry_run=true", file) + await DoAsync("import?paused=false", file), Is.Empty);
         Assert.That((_world.Tasks.Counters.Tasks, await CountBrokenAsync()), Is.EqualTo((2, 0)));
     }
 

@@ -411,7 +411,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     public async Task A_time_waits_for_a_needed_task_that_an_import_has_not_brought()
     {
         var month = JobWorld.TaskOf("month", Every10, $"{Nightly}, \"needs\": [\"job\"]").ReplaceLineEndings("");
-        await _world.DoAsync("import", $$"""{"task_id": "7", "task": {{month}} }""");
+        await _world.DoAsync("import?paused=false", $$"""{"task_id": "7", "task": {{month}} }""");
 
         await _world.PassAsync(16);
 

@@ -42,7 +42,7 @@ internal sealed class OwnBodyTests : IDisposable
         await _world.PassAsync(5);
         using var restored = new JobWorld();
         await restored.DoAsync("setQueue", """{"name": "pay", "max_concurrent": 1}""");
-        await restored.DoAsync("import", await _world.BackupAsync(isExport ? "export" : "backup"));
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync(isExport ? "export" : "backup"));
         await restored.PassAsync(40);
 
         Assert.That(_world.Calls, Has.Count.AtLeast(3));
@@ -323,7 +323,7 @@ internal sealed class OwnBodyTests : IDisposable
         await _world.CreateAsync("job", "@daily", Once);
         var failed = await FailAsync(Seven);
 
-        await _world.DoAsync("import?replace=true", await old.BackupAsync());
+        await _world.DoAsync("import?paused=false&replace=true", await old.BackupAsync());
         Assert.That(await OpenFailureAsync(), Is.Not.Null.And.Not.EqualTo(failed.RunId));
         await _world.OnJobAsync("retryRun", $"\"scheduled_time\": \"{failed.Time}\"");
 
@@ -342,7 +342,7 @@ internal sealed class OwnBodyTests : IDisposable
         using var other = new JobWorld();
 
         var update = await _world.PostAsync("updateTask", """{"name": "job", "callback": {"method": "GET"}}""");
-        var import = await other.PostAsync("import", line.ToJsonString());
+        var import = await other.PostAsync("import?paused=false", line.ToJsonString());
 
         Assert.That(update.Text, Does.Contain("cannot become GET"));
         Assert.That(import.Text, Does.Contain("own_bodies must have its scheduled_time"));

@@ -26,8 +26,8 @@ internal sealed class PausedRestoreTests : IDisposable
         var backup = await _old.BackupAsync();
         await _new.PassAsync(190);
 
-        var result = await _new.DoAsync(isDryRun ? "import?dry_run=true" : "import", backup);
-        await _new.DoAsync("import", backup);
+        var result = await _new.DoAsync(isDryRun ? "import?paused=false&dry_run=true" : "import?paused=false", backup);
+        await _new.DoAsync("import?paused=false", backup);
         await _new.PassAsync(1);
 
         string[] sent = ["order", "retried", "nightly"];
@@ -46,7 +46,7 @@ internal sealed class PausedRestoreTests : IDisposable
         await _old.SendAndHangAsync();
         using var between = new JobWorld();
         var result = await between.DoAsync("import?paused=true", await _old.BackupAsync());
-        await _new.DoAsync("import", await between.BackupAsync());
+        await _new.DoAsync("import?paused=false", await between.BackupAsync());
 
         await _new.RestartAsync(downSeconds: 100);
         await _new.PassAsync(60);
@@ -133,6 +133,60 @@ internal sealed class PausedRestoreTests : IDisposable
         Assert.That((await _new.StateAsync("job"), _new.Calls.Count), Is.EqualTo(("completed", 1)));
     }
 
+    [Test]
+    public async Task By_default_nothing_is_sent_and_status_has_a_problem_until_every_task_is_decided()
+    {
+        await CreateAllAsync();
+        await _old.CreateAsync("future", "+1h");
+        await _new.PassAsync(190);
+
+        await _new.DoAsync("import", await _old.BackupAsync());
+        await _new.PassAsync(5);
+        var all = await ProblemAsync();
+        var sent = _new.Calls.Count;
+        await _new.DoAsync("changeTasks", """{"action": "resume", "paused_by": "restore", "type": 1}""");
+        var oneTime = await ProblemAsync();
+        await _new.DoAsync("deleteTask", """{"name": "order"}""");
+        await _new.DoAsync("pauseTask", """{"name": "retried"}""");
+        var last = await ProblemAsync();
+        await _new.DoAsync("changeTasks", """{"action": "resume", "paused_by": "restore"}""");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(sent, Is.Zero);
+        Assert.That(all, Is.EqualTo("5 nightly next order retried future: resume"));
+        Assert.That(oneTime, Is.EqualTo("3 order retried future: inspect"));
+        Assert.That(last, Is.EqualTo("1 future: inspect"));
+        Assert.That(await ProblemAsync(), Is.Null);
+        Assert.That(await _new.StateAsync("paused"), Is.EqualTo("paused"));
+    }
+
+    [Test]
+    public async Task Status_counts_more_restored_tasks_than_it_reads()
+    {
+        var lines = Enumerable.Range(1, 2500).Select(static id => $$"""
+            {"task_id": "{{id}}", "task": {"format": "+1h", "callback": {"url": "http://shop.test/a"} } }
+            """);
+
+        await _new.DoAsync("import", string.Join('\n', lines));
+
+        Assert.That(await ProblemAsync(), Does.StartWith("2500 "));
+    }
+
+    [TestCase(100, "paused")]
+    [TestCase(300, "scheduled")]
+    public async Task The_pause_of_a_person_outlasts_the_resume_unless_its_end_has_passed(int seconds, string state)
+    {
+        await _old.CreateAsync("job", "@every 1h");
+        await _old.OnJobAsync("pauseTask", $"\"until\": {At(200)}");
+        await _new.RestartAsync(downSeconds: seconds);
+
+        var result = await _new.DoAsync("import", await _old.BackupAsync());
+        await _new.DoAsync("changeTasks", """{"action": "resume", "paused_by": "restore"}""");
+
+        Assert.That(await _new.StateAsync("job"), Is.EqualTo(state));
+        Assert.That($"{result}".Contains("It stays paused after that"), Is.EqualTo(state == "paused"));
+    }
+
     public void Dispose()
     {
         _old.Dispose();
@@ -141,6 +195,15 @@ internal sealed class PausedRestoreTests : IDisposable
 
     private static string?[] NamesOf(JsonElement tasks) =>
         [.. tasks.EnumerateArray().Select(static task => task.GetProperty("name").GetString())];
+
+    /// <summary>The count, the names and the advice of the problem restore_unfinished, or null.</summary>
+    private async Task<string?> ProblemAsync() =>
+        (from found in (await _new.GetAsync("status")).GetProperty("problems").EnumerateArray()
+         where found.GetProperty("kind").GetString() == "restore_unfinished"
+         let names = found.GetProperty("tasks").EnumerateArray()
+             .Select(static task => task.TryGetProperty("name", out var name) ? name.GetString() : "")
+         let action = found.GetProperty("next").GetProperty("action")
+         select $"{found.GetProperty("count")} {string.Join(' ', names)}: {action}").SingleOrDefault();
 
     private async Task CreateAllAsync()
     {

@@ -197,7 +197,7 @@ internal sealed class RandomUser(JobWorld world, int seed)
         }
 
         await ChangeAllAsync("delete");
-        await world.PostAsync(Any("import", "import", "import?paused=true"), _backup);
+        await world.PostAsync(Any("import?paused=false", "import?paused=false", "import"), _backup);
         await world.SeededAsync();
         _backup = "";
     }

@@ -151,7 +151,8 @@ internal sealed class RepairTests : IDisposable
 
         await _world.OnJobAsync("updateTask", "\"done_within\": 2");
         if (isImported)
-            Assert.That((await _world.PostAsync("import", backup)).Text, Does.Contain("different content"), "of job");
+            Assert.That(
+                (await _world.PostAsync("import?paused=false", backup)).Text, Does.Contain("different content"), "of job");
 
         Assert.That($"{await _world.GetAsync("queryTask?name=next")}", Does.Contain("\"watched\":true"));
         Assert.That(await RepairsAsync(name: "next"), Is.EqualTo("10 retry"));
@@ -318,7 +319,7 @@ internal sealed class RepairTests : IDisposable
         await _world.OnJobAsync("resumeTask");
         await _world.PassAsync(10);
         await _world.OnJobAsync("deleteTask");
-        await _world.DoAsync("import", backup);
+        await _world.DoAsync("import?paused=false", backup);
         var runId = _world.Calls[0].RunId;
 
         // Otherwise the time is left to the schedule.
@@ -378,7 +379,7 @@ internal sealed class RepairTests : IDisposable
         using var old = _world;
         _world = NewWorld(ClusterVersions.Newest);
         _world.Clock.Advance(old.Clock.NowMs - JobWorld.StartMs);
-        await _world.DoAsync("import", await old.BackupAsync());
+        await _world.DoAsync("import?paused=false", await old.BackupAsync());
         await _world.SeededAsync();
     }
 

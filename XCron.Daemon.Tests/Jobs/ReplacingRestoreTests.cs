@@ -20,7 +20,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
     private const string Step = $"\"in_order\": true, {Retry}";
     private const string Nightly = $"{Step}, \"done_within\": 5";
     private const string Once = """ "done_within": 5, "retry": {"max_attempts": 1} """;
-    private const string Replace = "import?replace=true";
+    private const string Replace = "import?paused=false&replace=true";
 
     private readonly List<string> _booked = [];
     private readonly HashSet<string> _failing = ["job 20"];
@@ -106,7 +106,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
 
         // The times that were run are in the next backup too.
         await next.RestartAsync(downSeconds: 63);
-        await next.DoAsync("import", await _new.BackupAsync());
+        await next.DoAsync("import?paused=false", await _new.BackupAsync());
         await next.OnJobAsync("resumeTask");
         await next.PassAsync(14);
 
@@ -271,7 +271,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await _old.DoAsync("deleteTask", """{"name": "check"}""");
         await _old.PassAsync(41);
 
-        await _old.DoAsync("import", backup);
+        await _old.DoAsync("import?paused=false", backup);
         Assert.That(
             await _old.OutstandingAsync("&name=check"),
             Is.EqualTo("check 30 skipped, check 50 skipped, check 60 skipped"));
@@ -293,7 +293,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await _old.DoAsync("deleteTask", """{"name": "check"}""");
         await _old.PassAsync(30 + (10 * Ledger.MaxDebts));
 
-        await _old.DoAsync("import", backup);
+        await _old.DoAsync("import?paused=false", backup);
 
         Assert.That(await _old.OutstandingAsync("&name=check"), Is.EqualTo("check 30 skipped, check 40 skipped"));
     }
@@ -311,7 +311,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await _old.DoAsync("deleteTask", """{"name": "check"}""");
         await _old.PassAsync(50 + (10 * Ledger.MaxDebts));
 
-        await _old.DoAsync("import", backup);
+        await _old.DoAsync("import?paused=false", backup);
 
         Assert.That(await _old.OutstandingAsync("&name=check"), Is.EqualTo("check 30 skipped, check 40 skipped"));
     }
@@ -321,7 +321,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
     {
         await LoseAsync(JobWorld.TaskOf("job", Every10, Nightly));
 
-        var line = (await _new.PostAsync("import", _backup)).Data.GetProperty("errors")[0];
+        var line = (await _new.PostAsync("import?paused=false", _backup)).Data.GetProperty("errors")[0];
 
         Assert.That((line.GetProperty("replaceable").GetBoolean(), CountOf(line, "unsettled")), Is.EqualTo((true, 3)));
     }
@@ -335,7 +335,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await _old.DoAsync("deleteTask", """{"name": "check"}""");
         await _old.DoAsync("updateTask", $$"""{"task_id": "{{id}}", "name": "renamed"}""");
 
-        var answer = await _old.PostAsync($"import?dry_run={isDryRun}", backup);
+        var answer = await _old.PostAsync($"import?paused=false&dry_run={isDryRun}", backup);
 
         Assert.That((CountOf(answer.Data, "created"), CountOf(answer.Data, "failed")), Is.EqualTo((0, 2)));
     }

@@ -30,7 +30,7 @@ internal sealed class ResponseTextTests
         await world.CreateAsync("job", "+1s");
         await world.DoAsync("updateTask", """{"name": "job", "callback": {"expect": "\u6210功\n\"1\""}}""");
 
-        await restored.DoAsync("import", await world.BackupAsync());
+        await restored.DoAsync("import?paused=false", await world.BackupAsync());
         await restored.PassAsync(2);
 
         var callback = (await restored.GetAsync("queryTask?name=job")).GetProperty("callback");

@@ -33,8 +33,8 @@ internal sealed class RestoredFailureTests
 
         foreach (var _ in (int[])[1, 2])
         {
-            var dry = await world.DoAsync("import?dry_run=true", backup);
-            var real = await world.DoAsync("import", backup);
+            var dry = await world.DoAsync("import?paused=false&dry_run=true", backup);
+            var real = await world.DoAsync("import?paused=false", backup);
             Assert.That(dry.GetProperty("others").ToString(), Is.EqualTo(real.GetProperty("others").ToString()));
         }
 
@@ -62,7 +62,7 @@ internal sealed class RestoredFailureTests
         await world.DoAsync("changeTasks", """{"action": "delete", "type": 1}""");
         world.Calls.Clear();
 
-        await world.DoAsync("import", backup);
+        await world.DoAsync("import?paused=false", backup);
         await world.PassAsync(5);
 
         var owed = (await world.GetAsync("listRuns?name=next&status=unsettled")).GetProperty("runs").EnumerateArray()
@@ -78,7 +78,7 @@ internal sealed class RestoredFailureTests
         var backup = await world.BackupAsync();
         await world.DoAsync("deleteTask", Key);
 
-        await world.DoAsync("import", backup);
+        await world.DoAsync("import?paused=false", backup);
 
         await world.SeededAsync();
         var result = await world.DoAsync("runFailed", """{"since": "-1h"}""");
@@ -94,7 +94,7 @@ internal sealed class RestoredFailureTests
         await world.OnJobAsync("runTask", $"\"scheduled_time\": {(JobWorld.StartMs / 1000) - 3595}");
         await world.PassAsync(2);
         await world.DoAsync("deleteTask", Key);
-        await world.DoAsync("import", backup);
+        await world.DoAsync("import?paused=false", backup);
         await world.PassAsync(6);
         world.Respond = JobWorld.Always(HttpStatusCode.OK);
 
@@ -138,7 +138,7 @@ internal sealed class RestoredFailureTests
         await world.PassAsync(1);
         await world.CreateAsync("job", "@daily");
 
-        await world.PostAsync("import", await old.BackupAsync());
+        await world.PostAsync("import?paused=false", await old.BackupAsync());
 
         Assert.That(world.Tasks.Failures.Read(), Is.Empty);
     }
@@ -156,7 +156,7 @@ internal sealed class RestoredFailureTests
         await loaded.RestoreAsync(snapshot, CancellationToken.None);
         Assert.That(loaded.StateHash(), Is.EqualTo(world.State.StateHash()));
 
-        await new ApiHost(state: loaded).PostAsync("/xcron/import", backup);
+        await new ApiHost(state: loaded).PostAsync("/xcron/import?paused=false", backup);
 
         Assert.That(loaded.Failures.Read(), Is.Empty);
     }

@@ -21,7 +21,7 @@ internal sealed class RestoredJobsTests : IDisposable
         await _old.PassAsync(1);
         await _new.PassAsync(30);
 
-        await _new.DoAsync("import", await _old.BackupAsync(call));
+        await _new.DoAsync("import?paused=false", await _old.BackupAsync(call));
         await _new.PassAsync(9);
         await _new.StopsAsync(_old.Calls[0], "ok");
         await _new.PassAsync(1);
@@ -38,7 +38,7 @@ internal sealed class RestoredJobsTests : IDisposable
         await _old.CreateAsync("check", "@after settle");
         await _old.PassAsync(2);
 
-        await _new.DoAsync("import", await _old.BackupAsync("export"));
+        await _new.DoAsync("import?paused=false", await _old.BackupAsync("export"));
         await _new.PassAsync(3);
 
         Assert.That((await _new.StateAsync("settle"), _new.Calls.Count), Is.EqualTo(("completed", 0)));
@@ -61,7 +61,8 @@ internal sealed class RestoredJobsTests : IDisposable
             _ => lines.Where(static line => line.Contains("@after check")),
         });
 
-        var (dry, real) = (await _new.PostAsync("import?dry_run=true", file), await _new.PostAsync("import", file));
+        var (dry, real) = (await _new.PostAsync(
+            "import?paused=false&dry_run=true", file), await _new.PostAsync("import?paused=false", file));
 
         Assert.That(new[] { dry.Text, real.Text }, Has.All.Contain(why));
         Assert.That(_new.Tasks.Counters.Created, Is.Zero);
@@ -80,7 +81,7 @@ internal sealed class RestoredJobsTests : IDisposable
         if (follower.Length > 0)
         {
             await _old.CreateAsync("check", follower, InQueue);
-            await _old.DoAsync("runTask", """{"name": "check"}""");
+            await _old.DoAsync("runTask", """{"name": "check", "extra": true}""");
         }
 
         var filler = string.Join(',', Enumerable.Range(0, 510).Select(static n => JobWorld.TaskOf($"t{n}", "+1h")));
@@ -92,7 +93,7 @@ internal sealed class RestoredJobsTests : IDisposable
         var slots = new SlotWatch(_new.State);
         _new.State.Observe(slots);
 
-        await _new.DoAsync("import", string.Join('\n', [.. lines[..2], .. tasks, lines[^1]]));
+        await _new.DoAsync("import?paused=false", string.Join('\n', [.. lines[..2], .. tasks, lines[^1]]));
         await _new.PassAsync(2);
 
         Assert.That(slots.HadFreeSlotAndWaitingRun, Is.False);
@@ -110,7 +111,7 @@ internal sealed class RestoredJobsTests : IDisposable
         await _new.PassAsync(3);
         await _new.CreateAsync("settle", "+1h");
 
-        var import = await _new.PostAsync("import", await _old.BackupAsync());
+        var import = await _new.PostAsync("import?paused=false", await _old.BackupAsync());
         await _new.PassAsync(2);
 
         Assert.That(import.Text, Does.Contain("a job that holds a slot of its queue was refused"));

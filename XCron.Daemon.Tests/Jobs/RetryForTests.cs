@@ -440,7 +440,7 @@ internal sealed class RetryForTests : IDisposable
         using var other = new JobWorld { Respond = _world.Respond };
         other.Clock.Advance(laterSeconds * 1000L);
 
-        await other.DoAsync("import", await _world.BackupAsync());
+        await other.DoAsync("import?paused=false", await _world.BackupAsync());
         await other.PassAsync(45);
 
         Assert.That(other.Calls.LastOrDefault()?.AtMs, laterSeconds < 60 ? Is.InRange(60_000, 61_000) : Is.Null);

@@ -155,7 +155,7 @@ internal sealed class RetryRunTests : IDisposable
         using var other = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
         other.Clock.Advance(70_000);
 
-        await other.DoAsync("import", await _world.BackupAsync());
+        await other.DoAsync("import?paused=false", await _world.BackupAsync());
         var before = await other.StatusesAsync("job");
         await other.DoAsync("setQueue", """{"name": "pay", "paused": false}""");
         await other.PassAsync(2);

@@ -34,7 +34,7 @@ internal sealed class SurpriseWarningTests : IDisposable
     public async Task A_stored_task_keeps_its_long_step_through_every_call()
     {
         const string Fields = """ "name": "job", "format": "*/90 * * * *", "callback": {"url": "http://shop.test/"} """;
-        await _world.DoAsync("import", $$"""{"task_id": "7", "task": {"type": 1, {{Fields}} } }""");
+        await _world.DoAsync("import?paused=false", $$"""{"task_id": "7", "task": {"type": 1, {{Fields}} } }""");
 
         await _world.DoAsync("createTask", $"{{{Fields}}}");
         await _world.DoAsync("updateTask", $$"""{ {{Fields}}, "title": "a"}""");
@@ -44,18 +44,6 @@ internal sealed class SurpriseWarningTests : IDisposable
         await _world.PassHoursAsync(2);
 
         Assert.That(changed.Code, Is.EqualTo(ApiCode.BadExpression));
-        Assert.That(_world.Calls, Has.Count.EqualTo(2));
-    }
-
-    [Test]
-    public async Task Run_now_leaves_the_time_of_a_one_time_task()
-    {
-        await _world.CreateAsync("order", "+1m");
-
-        var answer = await _world.DoAsync("runTask", Order);
-
-        await _world.PassAsync(61);
-        Assert.That(WarningsOf(answer), Does.Contain("also runs at its own time"));
         Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 

@@ -36,7 +36,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
         int hours, string caution)
     {
         await FailAtNineAsync();
-        await _world.OnJobAsync("updateTask", """ "format": "0 12 * * *" """);
+        await GiveTheDayASecondTimeAsync();
         await _world.PassHoursAsync(hours);
         var (sent, problem) = (_world.Calls.Count, await ProblemAsync());
 
@@ -57,7 +57,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
     public async Task A_day_that_has_succeeded_at_another_hour_is_sent_only_with_again()
     {
         await FailAtNineAsync();
-        await _world.OnJobAsync("updateTask", """ "format": "0 12 * * *" """);
+        await GiveTheDayASecondTimeAsync();
         await _world.PassHoursAsync(4);
         var (id, sent) = (_world.Calls[0].RunId, _world.Calls.Count);
 
@@ -181,7 +181,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
     {
         Mend();
         await _world.CreateAsync("job", "+5s", Twice);
-        await _world.OnJobAsync("runTask");
+        await _world.OnJobAsync("runTask", "\"extra\": true");
         _world.Respond = JobWorld.Always(HttpStatusCode.InternalServerError);
         await _world.PassAsync(9);
         var failing = await _world.FindingsAsync();
@@ -218,11 +218,12 @@ internal sealed class VerdictOnRepairTests : IDisposable
         Mend();
         await _world.OnJobAsync("retryRun", TimeOfFirstCall());
         await _world.RestartAsync(Day + 10);
-        await _world.PostAsync("import", old);
+        await _world.PostAsync("import?paused=false", old);
         using var empty = new JobWorld();
 
-        var answer = await empty.PostAsync("import", await _world.BackupAsync());
-        var of07 = await empty.PostAsync("import", old.Replace("\"state\":\"failed\"", "\"state\":\"completed\""));
+        var answer = await empty.PostAsync("import?paused=false", await _world.BackupAsync());
+        var of07 = await empty.PostAsync(
+            "import?paused=false", old.Replace("\"state\":\"failed\"", "\"state\":\"completed\""));
 
         Assert.That(old, Does.Contain("kept_until"));
         Assert.That((answer.Code, of07.Code), Is.EqualTo((0, 0)), answer.Text + of07.Text);
@@ -255,6 +256,13 @@ internal sealed class VerdictOnRepairTests : IDisposable
 
     private async Task<JsonElement> ProblemAsync() =>
         (await _world.FindingsAsync()).First(static found => found.TryGetProperty("run", out _));
+
+    /// <summary>A new hour alone does not do that. But after an interval, a cron expression counts from now.</summary>
+    private async Task GiveTheDayASecondTimeAsync()
+    {
+        await _world.OnJobAsync("updateTask", """ "format": "@every 24h" """);
+        await _world.OnJobAsync("updateTask", """ "format": "0 12 * * *" """);
+    }
 
     private async Task FailAtNineAsync(string options = "")
     {

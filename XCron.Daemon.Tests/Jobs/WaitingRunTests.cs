@@ -65,7 +65,7 @@ internal sealed class WaitingRunTests : IDisposable
         _world.Respond = JobWorld.Always(HttpStatusCode.InternalServerError);
         await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
         await _world.CreateAsync("settle", "+1h", """ "queue": "bank" """);
-        await _world.DoAsync("runTask", """{"name": "settle"}""");
+        await _world.DoAsync("runTask", """{"name": "settle", "extra": true}""");
 
         await _world.DoAsync("updateTask", """{"name": "settle", "callback": {"body": [1]}}""");
         await _world.DoAsync("setQueue", """{"name": "bank", "paused": false}""");

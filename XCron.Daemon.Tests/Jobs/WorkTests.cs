@@ -62,7 +62,7 @@ internal sealed class WorkTests : IDisposable
         await FailAfterSilenceAsync();
         using var other = new JobWorld();
 
-        await other.DoAsync("import", await _world.BackupAsync());
+        await other.DoAsync("import?paused=false", await _world.BackupAsync());
 
         var first = EarlierOf((await other.RunsAsync("job")).Single()).Single();
         using (Assert.EnterMultipleScope())

@@ -89,7 +89,7 @@ internal sealed class JobWorkload(
                 world.Agenda.After(Random.NextInt64(40 * UnitMs), () => Ask(story, "resumeTask", ""));
                 break;
             case 1 when story.Name == "first":
-                Ask(story, "runTask", "");
+                Ask(story, "runTask", ",\"extra\":true");
                 break;
             case 1 or 2 when last is not null && story.IsPeriodic:
                 Ask(story, "runTask", $",\"again\":\"{RunId.Format(last.Task, last.Run)}\"");

@@ -165,6 +165,9 @@ internal sealed class SimulatedClient(SimulationWorld world)
 
     private static async Task<ApiAnswer> SendAsync(SchedulerProcess process, string call, string body)
     {
+        // The checkers know an import without a pause as "import", and the other as "import?paused=true".
+        if (call == "import")
+            call = "import?paused=false";
         var isQuery = body.Length == 0 && call.Contains('?', StringComparison.Ordinal);
         var context = ApiHost.Request(isQuery ? "GET" : "POST", "/xcron/" + call, isQuery ? null : body);
         await process.Endpoints.HandleAsync(context);

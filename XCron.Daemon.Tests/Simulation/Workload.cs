@@ -159,7 +159,7 @@ internal sealed class Workload(SimulationPlan plan, SimulationWorld world, Nemes
                 world.Agenda.After(Random.NextInt64(40 * UnitMs), () => Ask(story, "resumeTask", ""));
                 break;
             case 1:
-                Ask(story, "runTask", "");
+                Ask(story, "runTask", ",\"extra\":true");
                 break;
             case 2 when story.IsPeriodic:
                 Ask(story, "updateTask", "," + _teller.NewSchedule());
@@ -189,7 +189,7 @@ internal sealed class Workload(SimulationPlan plan, SimulationWorld world, Nemes
         if (story.IsDeleteAsked || tries > 5)
             return;
         var isAnswered = false;
-        _client.Ask("runTask", story.Number, $"{{{story.Key}{time}}}", ended =>
+        _client.Ask("runTask", story.Number, $"{{{story.Key}{time},\"extra\":true}}", ended =>
         {
             isAnswered = true;
             if (ended.Code == 1050 || (ended.IsAcknowledged && !ended.IsExisting))

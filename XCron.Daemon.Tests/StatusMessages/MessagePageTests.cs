@@ -140,6 +140,7 @@ internal sealed class MessagePageTests
         Of("retry_failed", name: "pay/transfer") with { Run = Runs[^1] },
         Of("history_short", "max_bytes"), Of("history_short", "keep"),
         Of("tasks_failing") with { Rest = true }, Of("failures_dropped"), Of("restore_unfinished"),
+        Of("restore_unfinished") with { Detail = Findings.OnlyOneTime },
         Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
         Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = "run", Run = Runs[1] } },
         .. ((string[])["run", "pause", "http_410", "restore"]).Select(

@@ -34,7 +34,7 @@ internal sealed class MixedWork(DaemonProcess node, CallbackReceiver receiver, C
         await node.CallAsync("updateTask", "{\"name\":\"queued\",\"callback\":{\"body\":{\n\"a\": 1}}}");
         await CreateAsync("retried", $"{receiver.Url}/fails", Slowly);
         await RunAsync("retried");
-        await node.CallAsync("import", $$"""
+        await node.CallAsync("import?paused=false", $$"""
             {"task_id":"7","task":{"type":2,"format":"+9h","callback":{"url":"{{receiver.Url}}"} } }
             """);
 

@@ -26,7 +26,7 @@ internal sealed class OldDefinitionTests
         var refused = await host.PostAsync("/xcron/updateTask", $$"""{"name":"b","{{option}}":"skip"}""");
         var other = await host.PostAsync("/xcron/updateTask", """{"name":"b","deadline":60}""");
         var restored = await new ApiHost(state: ApiHost.NewState())
-            .PostAsync("/xcron/import", await host.SaveAsync("backup"));
+            .PostAsync("/xcron/import?paused=false", await host.SaveAsync("backup"));
 
         Assert.That(refused.Message, Does.Contain("has no times of its own"));
         Assert.That((other.Code, restored.Code), Is.EqualTo((0, 0)), $"{other} {restored}");

@@ -88,7 +88,7 @@ internal static class RecordCommand
         await daemon.CallAsync("setQueue", """{"name":"gone"}""");
         await daemon.CallAsync("deleteQueue", """{"name":"gone"}""");
         await WaitInQueueAsync(daemon, "waits-too");
-        await daemon.CallAsync("import", $$"""
+        await daemon.CallAsync("import?paused=false", $$"""
             {"task_id":"7","task":{"type":2,"format":"{{Far}}","callback":{"url":"http://a.test"} } }
             """);
         await work.SettleAsync("payroll");
@@ -105,7 +105,7 @@ internal static class RecordCommand
             {"type":2,"format":"{{Far}}","name":"{{name}}","queue":"closed","alert":false,
              "callback":{"url":"http://a.test","body":{"a":1} } }
             """);
-        await daemon.CallAsync("runTask", $$"""{"name":"{{name}}"}""");
+        await daemon.CallAsync("runTask", $$"""{"name":"{{name}}","extra":true}""");
         await daemon.CallAsync("updateTask", $$"""{"name":"{{name}}","callback":{"body":{"a":2} } }""");
     }
 }

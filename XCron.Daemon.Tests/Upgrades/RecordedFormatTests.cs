@@ -90,7 +90,7 @@ internal sealed class RecordedFormatTests : DaemonFixture
         var restored = await Daemons.StartOneAsync();
         await opened.WaitUntilReadyAsync();
 
-        var import = await restored.PostAsync("/xcron/import", recorded);
+        var import = await restored.PostAsync("/xcron/import?paused=false", recorded);
 
         Assert.That(import.GetProperty("code").GetInt32(), Is.Zero, $"{import}");
         using var client = new HttpClient();
@@ -130,7 +130,7 @@ internal sealed class RecordedFormatTests : DaemonFixture
             await File.ReadAllBytesAsync(Path.Combine(RecordCommand.Folder, "tasks-0.1.0.jsonl")));
         using var client = new HttpClient();
 
-        using var import = await client.PostAsync(new Uri($"{daemon.HttpAddress}/xcron/import"), tasks);
+        using var import = await client.PostAsync(new Uri($"{daemon.HttpAddress}/xcron/import?paused=false"), tasks);
 
         var answer = Parse(await import.Content.ReadAsStringAsync());
         using (Assert.EnterMultipleScope())

@@ -73,7 +73,7 @@ internal sealed class RecordedLogTests
         foreach (var backup in (string[])[stale, raised])
         {
             var restored = new ApiHost(state: new SchedulerState());
-            var answer = await restored.PostAsync("/xcron/import", backup);
+            var answer = await restored.PostAsync("/xcron/import?paused=false", backup);
             Assert.That(answer.Code, Is.Zero, $"{where}: {answer.Text}");
             Assert.That(ItemsOf(await restored.SaveAsync("backup")), Is.EquivalentTo(ItemsOf(raised)), where);
         }

@@ -119,7 +119,7 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
     private async Task RestoreAsync(string backup)
     {
         var empty = await StartEmptyAsync();
-        await empty.CallAsync("import", backup);
+        await empty.CallAsync("import?paused=false", backup);
         Assert.That(SamplesIn(await empty.SaveAsync("backup")), Is.EqualTo(SamplesIn(backup)));
         await empty.KillAsync();
     }
@@ -127,7 +127,7 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
     private static async Task ImportAsync(DaemonProcess empty, string export)
     {
         await empty.CallAsync("setQueue", MixedWork.ClosedQueue);
-        var report = await empty.CallAsync("import", export);
+        var report = await empty.CallAsync("import?paused=false", export);
         Assert.That(
             report.GetProperty("created").GetInt32() + report.GetProperty("finished").GetInt32(),
             Is.EqualTo(LinesOf(export).Count()),

@@ -63,7 +63,7 @@ internal sealed class InOrderStoryTests
             "task": {"type": 1, "name": "night", "format": "0 1 * * *", "timezone": "UTC", "done_within": 60,
             "in_order": true, "callback": {"url": "{{receiver.Url}}"} } }
             """.ReplaceLineEndings(" "));
-        using var response = await http.PostAsync(new Uri($"{daemon.HttpAddress}/xcron/import"), line);
+        using var response = await http.PostAsync(new Uri($"{daemon.HttpAddress}/xcron/import?paused=false"), line);
         await page.GoToAsync("/tasks/1");
 
         await RunAsync(-5, -5, again: false, "Send 1 run?");
@@ -96,7 +96,7 @@ internal sealed class InOrderStoryTests
             LineOf(1, "due_time", "01T01", $""" "name": "night", "format": "0 1 * * *", {Watch} """),
             LineOf(2, "create_time", "01T00", """ "name": "check", "format": "@after night" """),
             LineOf(3, "due_time", "03T03", $""" "format": "0 3 3 1 *", "needs": ["check"], {Watch} """)));
-        using var response = await http.PostAsync(new Uri(new Uri(node), "/xcron/import"), lines);
+        using var response = await http.PostAsync(new Uri(new Uri(node), "/xcron/import?paused=false"), lines);
         Assert.That(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
 
         string LineOf(int id, string field, string time, string task) => $$"""

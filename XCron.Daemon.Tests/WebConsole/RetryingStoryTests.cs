@@ -22,7 +22,7 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
         await Tab.ClickAsync("Create task");
         await Expect(Tab.Page.Locator("dl")).ToContainTextAsync("Keeps trying for2 h");
 
-        await Server.PostAsync("/xcron/updateTask", """{"name": "order/1", "format": "+0s"}""");
+        await Tab.ClickAndConfirmAsync("Run now", "not again at its time");
         await Tab.SeesAsync("next attempt");
         await Expect(Tab.Page.Locator("header .status")).ToHaveTextAsync("retrying");
         await Expect(Tab.Button("Run now")).ToHaveCountAsync(0);

@@ -84,7 +84,10 @@ internal sealed record BackfillProgress
     [Description("While it is stopped: the run that has not succeeded.")]
     public TaskTime? Run { get; init; }
 
-    [Description("While it is stopped: what happened, and what to do.")]
+    [Description("While it is running: the time of a needed task for which its step waits.")]
+    public TaskTime? WaitsFor { get; init; }
+
+    [Description("While it is stopped or waits: what happened, and what to do.")]
     public string? Message { get; init; }
 
     [Description("With message: what to do.")]

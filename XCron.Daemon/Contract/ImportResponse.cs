@@ -26,7 +26,7 @@ internal sealed record ImportResponse : ResponseWithWarnings
     [Description("The first lines that were rejected.")]
     public required IEnumerable<RejectedLine> Errors { get; init; }
 
-    [Description("How many of the created tasks send a callback at once. With paused, none does.")]
+    [Description("How many of the created tasks send a callback at once. Only with paused=false.")]
     public required long Overdue { get; init; }
 
     [Description("The first 20 of them.")]

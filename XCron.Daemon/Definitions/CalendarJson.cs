@@ -86,6 +86,22 @@ internal sealed class CalendarJson
         return json.OpenDocument() && Read(ref json, RequestReader) && json.CloseDocument() ? null : json.Error;
     }
 
+    /// <summary>
+    /// The calendar that a request stores. Without through, it ends with the year of its last date, so that an alert
+    /// asks for the next year's holidays. That changes no run, because no date is listed after that end.
+    /// </summary>
+    /// <param name="stored">The calendar with this name, or null. If it has no end, an equal request adds none.</param>
+    public StoredCalendar ToStored(StoredCalendar? stored)
+    {
+        // A calendar without weekdays has no run after its last working day, so its alert must come before that day.
+        var hasEnd = _through is not null || Calendar.Weekdays == 0;
+        if (hasEnd || _off.Count + _on.Count == 0 || Calendar.Equals(stored?.Message))
+            return new(Calendar);
+
+        var end = new DateOnly(_off.Concat(_on).Max().Year, 12, 31);
+        return new(new CalendarMessage(Calendar) { Through = end.DayNumber });
+    }
+
     /// <summary>Reads the current object of a backup. If this returns false, the reader has the error.</summary>
     public bool ReadStored(ref StrictJson json) => Read(ref json, StoredReader);
 
@@ -110,7 +126,8 @@ internal sealed class CalendarJson
         .Add(
             new("through", FieldType.Text, FieldRefusals.Date)
             {
-                Doc = "The last date that off and on cover. After it, only weekdays count.",
+                Doc = "The last date that off and on cover. After it, only weekdays count. In setCalendar and apply, "
+                    + "the default is the end of the year of the last date.",
             },
             static (ref json, table, field, read) => read.ReadThrough(ref json, table, field));
 

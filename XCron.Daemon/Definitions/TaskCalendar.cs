@@ -116,14 +116,14 @@ internal static class TaskCalendar
     }
 
     /// <summary>
-    /// Returns the coming time that a task in order leaves out, or 0. For example, the task ran on Monday at 09:00, and
+    /// Returns the coming time that a watched task leaves out, or 0. For example, the task ran on Monday at 09:00, and
     /// was then moved to 15:00. Its next due time is Tuesday at 15:00, so the result is Monday at 15:00. Only this gap
     /// shows that Monday has had its run.
     /// </summary>
     private static long PassedOverMs(TaskRecord task, CalendarTable calendars, long nowMs)
     {
         task = CalendarPlanner.AsReplanned(task, calendars, nowMs);
-        if (!task.IsInOrder || task.NextDueMs == 0)
+        if (!task.IsWatched || task.NextDueMs == 0)
             return 0;
         if (new ScheduleCache().FindDueTimes(task, calendars) is not { } due)
             return 0;

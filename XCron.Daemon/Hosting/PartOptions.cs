@@ -31,7 +31,7 @@ internal static class PartOptions
             + "peer_hosts of all members, or give all nodes a [peer] shared_secret",
         HowToFindBrokenLinks = "xcron status names the link",
         HowToMerge = "On each other node, save GET /xcron/backup to a file, stop the node, run \"xcron_server recover "
-            + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import",
+            + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import, and resume its tasks",
         HowToTrustMove = "stop this node, run xcron_server recover --moved to see the risk, and add --yes",
         HowToRecover = "see xcron_server recover --force-new-cluster",
         HowToSaveLostChanges = "To save them, copy its raft_dir, open the copy as \"Practise a restore\" in "

@@ -214,29 +214,29 @@ internal sealed class CalendarPlanner
     }
 
     /// <summary>
-    /// Whether a task in order keeps today's run at the old hour, because the new hour has passed. On Monday at 10:00,
+    /// Whether a watched task keeps today's run at the old hour, because the new hour has passed. On Monday at 10:00,
     /// a daily task is moved from 18:00 to 06:00. Monday still runs at 18:00, and Tuesday at 06:00.
     /// </summary>
     private bool KeepsOldHour(TaskRecord task, long newDueMs, long nowMs)
     {
-        if (!task.IsInOrder || newDueMs == 0)
+        if (!task.IsWatched || newDueMs == 0)
             return false;
 
         var hasMovedIntoPast = newDueMs <= nowMs && newDueMs < task.NextDueMs;
         if (!hasMovedIntoPast || !IsSameDay(newDueMs, task.NextDueMs))
             return false;
 
-        var hasLaterRunThatDay = IsSameDay(Schedule.NextAfter(newDueMs), newDueMs);
-        return !hasLaterRunThatDay;
+        var followingMs = Schedule.NextAfter(newDueMs);
+        return followingMs == 0 || followingMs > task.NextDueMs;
     }
 
     /// <summary>
-    /// The task's next due time. If a task in order runs once on that day and has moved to an earlier hour, the result
+    /// The task's next due time. If a watched task runs once on that day and has moved to an earlier hour, the result
     /// is that hour of the same day.
     /// </summary>
     private long AtNewHour(TaskRecord task)
     {
-        if (!task.IsInOrder || _parsed.Schedule is not CrontabSchedule schedule)
+        if (!task.IsWatched || _parsed.Schedule is not CrontabSchedule schedule)
             return task.NextDueMs;
         var firstMs = schedule.NextAfter(Zone.StartOf(Zone.DateOf(task.NextDueMs)) - 1);
         var runsSeveralTimes = IsSameDay(firstMs, schedule.NextAfter(firstMs));

@@ -132,8 +132,7 @@ internal static class AlertMessages
             FindingKinds.CalendarEnding =>
                 new($"Calendar {name} was extended, or is no longer used", $"日历 {name} 已延长或不再被使用"),
             FindingKinds.DataLost => new("The lost tasks were restored, or their loss was accepted", "丢失的任务已恢复，或已确认放弃"),
-            FindingKinds.RestoreUnfinished =>
-                new("No task with done_within is paused by a restore any more", "恢复备份时暂停的 done_within 任务均已处理"),
+            FindingKinds.RestoreUnfinished => new("No task is paused by a restore any more", "恢复备份时暂停的任务均已处理"),
             FindingKinds.AheadOfClock => new("No task is ahead of the clock any more", "已没有任务超前于时钟"),
             FindingKinds.CertificateExpiring when found.Detail == Findings.OfAuthority =>
                 new($"Node {name} no longer depends on the old certificate authority", $"节点 {name} 已不再依赖旧的 CA 证书"),

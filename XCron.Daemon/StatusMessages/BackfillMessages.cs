@@ -1,14 +1,18 @@
+using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.StatusMessages;
 
-/// <summary>The words for a backfill that has stopped.</summary>
+/// <summary>The words for a backfill that has stopped or waits.</summary>
 internal static class BackfillMessages
 {
     public static BackfillProgress WithWords(this BackfillProgress backfill, Language language)
     {
+        if (backfill.WaitsFor is { } needed)
+            return backfill with { Message = OfWait(backfill, needed).In(language) };
         if (backfill.StoppedBy is null)
             return backfill;
         var message = Of(backfill);
@@ -55,5 +59,16 @@ internal static class BackfillMessages
             "Repeat its command to go on with the same run ids, or end it with --cancel.",
             "重复它的命令即可用相同的执行 id 继续；加上 --cancel 则结束补跑。",
             command);
+    }
+
+    private static Message OfWait(BackfillProgress backfill, TaskTime needed)
+    {
+        var zone = ZoneCatalog.TryFind(backfill.Timezone, out var found) ? found : Zone.Utc;
+        var time = zone.ToLocal(needed.ScheduledTime.UnixMs)
+            .ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
+        var name = backfill.Name ?? backfill.TaskId;
+        return new Message(
+            new($"The backfill of {name} is waiting", $"{name} 的补跑正在等待"),
+            RunWarnings.WaitsForNeed(backfill.Step ?? name, needed.Name ?? needed.TaskId, time));
     }
 }

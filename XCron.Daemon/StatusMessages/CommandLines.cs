@@ -9,6 +9,8 @@ namespace XCron.Daemon.StatusMessages;
 internal static partial class CommandLines
 {
     public const string ResumeRestored = "xcron resume --paused-by restore --type periodic";
+    public const string ResumeAllRestored = "xcron resume --paused-by restore";
+    public const string ListRestored = "xcron list --paused-by restore";
 
     /// <summary>Returns the name, or the id if the command line, a shell or a chat could misread the name.</summary>
     public static string TargetOf(string? name, string taskId) => PlainName().IsMatch(name ?? "") ? name! : taskId;

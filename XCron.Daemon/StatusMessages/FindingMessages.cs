@@ -355,8 +355,16 @@ internal static class FindingMessages
             FindingKinds.PredecessorMissing =>
                 Say("Tasks do not run, because their predecessor is missing", "有任务因缺少前置任务而不会执行", names)
                     .Advise(NextActions.CreateTask, "Create or restore it.", "请创建或恢复前置任务。"),
+            FindingKinds.RestoreUnfinished when found.Detail == Findings.OnlyOneTime =>
+                Say("One-time tasks are still paused by a restore", "恢复备份之后，有一次性任务仍处于暂停", names)
+                    .Advise(
+                        NextActions.Inspect,
+                        "Delete those that were done or called off since the backup. Then resume the others with "
+                            + $"{CommandLines.ResumeAllRestored}.",
+                        $"请删除备份之后已完成或已取消的任务，再用 {CommandLines.ResumeAllRestored} 恢复其余任务。",
+                        CommandLines.ListRestored),
             FindingKinds.RestoreUnfinished =>
-                Say("Tasks with done_within are still paused by a restore", "恢复备份之后，有设置了 done_within 的任务仍处于暂停", names)
+                Say("Tasks are still paused by a restore", "恢复备份之后，有任务仍处于暂停", names)
                     .Advise(
                         NextActions.Resume,
                         "Dismiss the runs that succeeded since the backup. Then resume all periodic tasks. One-time "

@@ -38,6 +38,9 @@ internal static class Findings
     /// <summary>The detail of member_gone for a node that is silent, but not down.</summary>
     public const string NotDown = "other nodes reach it, at least at times";
 
+    /// <summary>The detail of restore_unfinished if no periodic task is among its tasks.</summary>
+    public const string OnlyOneTime = "one_time";
+
     /// <summary>The detail of member_gone and node_down for a node that nobody should remove yet.</summary>
     public const string HoldsLostChanges = "it may hold changes that the cluster has lost";
 

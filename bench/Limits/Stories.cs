@@ -56,7 +56,7 @@ internal static class Stories
             backup = await node.GetAsync("backup");
         });
         await measure("delete them", () => node.PostAsync("changeTasks", """{"action":"delete","name_prefix":"c/"}"""));
-        await measure("restore them", () => node.PostAsync("import?replace=true", backup));
+        await measure("restore them", () => node.PostAsync("import?paused=false&replace=true", backup));
     }
 
     private static async Task ApplyAsync(LimitNode node, int size, Measure measure)
@@ -78,7 +78,7 @@ internal static class Stories
         foreach (var (index, name) in names.Index())
             await ImportOverdueAsync(node, index + 1, name, days: 1);
         var needs = $"\"needs\":[\"{string.Join("\",\"", names)}\"]";
-        await measure("import tasks that each need 16 others", () => node.PostAsync("import", string.Join(
+        await measure("import tasks that each need 16 others", () => node.PostAsync("import?paused=false", string.Join(
             '\n', Enumerable.Range(100, size).Select(id => OverdueOf(node, id, $"month/{id}", 1, needs)))));
         await measure("status and a page of tasks, while they wait", () => LookAsync(node));
         await measure("let them run", () => node.PostAsync(
@@ -86,7 +86,7 @@ internal static class Stories
 
         await ImportOverdueAsync(node, 50, "c/0", days: 1);
         await CreateAsync(node, size, step => TaskOf(node, $"c/{step + 1}", $"@after c/{step}", InOrder));
-        await node.PostAsync("import", OverdueOf(node, 51, "end", 1, $"\"needs\":[\"c/{size}\"]"));
+        await node.PostAsync("import?paused=false", OverdueOf(node, 51, "end", 1, $"\"needs\":[\"c/{size}\"]"));
         await measure(
             "a night through a line whose last step is needed",
             () => node.PostAsync("resumeTask", Named("c/0"), size + 2));
@@ -260,7 +260,7 @@ internal static class Stories
     }
 
     private static Task<JsonElement> ImportOverdueAsync(LimitNode node, int id, string name, int days) =>
-        node.PostAsync("import", OverdueOf(node, id, name, days, "\"paused\":true"));
+        node.PostAsync("import?paused=false", OverdueOf(node, id, name, days, "\"paused\":true"));
 
     /// <summary>A line of an export. Only an import can make a task that is some days behind from the start.</summary>
     private static string OverdueOf(LimitNode node, int id, string name, int days, string option) => $$"""

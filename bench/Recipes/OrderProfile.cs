@@ -74,7 +74,8 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
     private async Task<double[]> MeasureGapsAsync(int times)
     {
         var (name, first) = ($"days/{_imported}", NowSeconds - (60L * (times + 1)));
-        await PostAsync("import", LineOf(name, "1m", first, "paused", $"\"paused\":true,\"max_runs\":{times}"));
+        await PostAsync(
+            "import?paused=false", LineOf(name, "1m", first, "paused", $"\"paused\":true,\"max_runs\":{times}"));
         await WaitForOutstandingAsync(1);
 
         var (gaps, before) = (new double[times], Stopwatch.GetTimestamp());
@@ -137,11 +138,11 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
     private async Task WaitAsync(int tasks, TimeSpan watch)
     {
         var (idle, due) = (await MeasureProcessorAsync(watch), NowSeconds - 60);
-        await PostAsync("import", LineOf("days", "1d", due, "paused", "\"paused\":true"));
+        await PostAsync("import?paused=false", LineOf("days", "1d", due, "paused", "\"paused\":true"));
         var lines = Enumerable.Range(0, tasks)
             .Select(index => LineOf($"month/{index}", "1d", due, "scheduled", "\"needs\":[\"days\"]"));
         foreach (var chunk in lines.Chunk(TasksInCall))
-            await PostAsync("import", string.Join('\n', chunk));
+            await PostAsync("import?paused=false", string.Join('\n', chunk));
         await WaitForOutstandingAsync(tasks + 1);
 
         var waiting = await MeasureProcessorAsync(watch);
@@ -164,7 +165,7 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
     private async Task RetryAsync(int attempts)
     {
         const string Options = """ "async":{"timeout":60},"retry":{"min_backoff":3600,"max_backoff":3600} """;
-        await PostAsync("import", LineOf("failing", "1d", NowSeconds - 60, "scheduled", Options));
+        await PostAsync("import?paused=false", LineOf("failing", "1d", NowSeconds - 60, "scheduled", Options));
         var retry = $$"""{"run_id":"{{(await NextCallAsync()).RunId}}"}""";
         for (var attempt = 2; attempt <= attempts; attempt++)
         {

@@ -261,7 +261,7 @@ internal sealed class TokenTests : IDisposable
         await _running.Host.Endpoints.HandleAsync(backup);
         await backup.Response.CompleteAsync();
         var lines = Encoding.UTF8.GetString(((MemoryStream)backup.Response.Body).ToArray());
-        var restored = await new RunningHost().Host.PostAsync("/xcron/import", lines);
+        var restored = await new RunningHost().Host.PostAsync("/xcron/import?paused=false", lines);
         Assert.That((restored.Code, lines.Contains("\"by\":\"user ")), Is.EqualTo((0, true)), restored.Text);
     }
 

@@ -46,7 +46,7 @@ internal sealed class BackupLoopTests : IDisposable
         var path = Path.Join(_folder, Files.Single());
         using var text = new StreamReader(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
         var other = new ApiHost(state: ApiHost.NewState());
-        var restored = await other.PostAsync("/xcron/import", await text.ReadToEndAsync());
+        var restored = await other.PostAsync("/xcron/import?paused=false", await text.ReadToEndAsync());
         using (Assert.EnterMultipleScope())
         {
             Assert.That(restored.Data.GetProperty("created").GetInt32(), Is.EqualTo(1));

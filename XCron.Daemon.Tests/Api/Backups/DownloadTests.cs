@@ -17,7 +17,7 @@ internal sealed class DownloadTests
             Assert.That(HeaderOf(stale).IsStale);
             Assert.That(HeaderOf(await world.BackupAsync()).IsStale, Is.False);
             Assert.That(HeaderOf("""{"format":"xcron-backup","version":2,"xcron":"0.4.0 (stale)"}""" + "\n").IsStale);
-            Assert.That((await world.PostAsync("import", stale)).Code, Is.Zero);
+            Assert.That((await world.PostAsync("import?paused=false", stale)).Code, Is.Zero);
         }
     }
 

@@ -71,6 +71,7 @@ internal sealed class ApplyCommandTests : SharedNode
     {
         var shell = Shell with { Variables = new() { ["TOKEN"] = "hunter2" } };
         var path = Save("tasks.toml", Toml("plan", "a", "b", "gone") + """
+            callback.method = "PUT"
             [[queues]]
             name = "plan/q"
             max_concurrent = 2
@@ -109,6 +110,16 @@ internal sealed class ApplyCommandTests : SharedNode
             Assert.That(after.Lines[^1], Is.EqualTo("No changes: 3 unchanged."));
             Assert.That((await CallAsync("queryTask?name=plan/a")).ToString(), Does.Contain("hunter2"));
         }
+    }
+
+    [Test]
+    public async Task The_plan_shows_a_new_name_for_the_same_job_as_a_rename()
+    {
+        await SucceedAsync(Shell, "apply", Save("tasks.toml", Toml("moved", "old")), "--yes");
+
+        var plan = await SucceedAsync(Shell, "apply", Save("tasks.toml", Toml("moved", "new")), "--dry-run");
+
+        Assert.That(plan.Lines, Is.SupersetOf((string[])["~ rename task moved/old", "    + name = \"moved/new\""]));
     }
 
     [Test]

@@ -15,7 +15,7 @@ internal sealed class NeedsFileTests : CommandFixture
         var applied = await ApplyAsync(FileWith("pay/reconcile"), "--yes");
         var check = await ApplyAsync((await Team.RunAsync("list", "--set", "pay/tasks", "--toml")).Output, "--check");
         var missing = await ApplyAsync(FileWith("tax/year"), "--yes");
-        await PostAsync("import", $$"""
+        await PostAsync("import?paused=false", $$"""
             {"task_id": "7", "task": {"type": 1, "name": "tax/year", "format": "@yearly", "done_within": 60,
              "in_order": true, "needs": ["pay/monthly", "tax/lost"], "callback": {"url": "{{Receiver.Url}}/ok"} } }
             """.ReplaceLineEndings(""));

@@ -28,6 +28,24 @@ internal sealed class BackupCommandTests : SharedNode
         }
     }
 
+    [TestCase("--yes", true)]
+    [TestCase("--paused", true)]
+    [TestCase("--paused=true", true)]
+    [TestCase("--paused=false", false)]
+    public async Task A_restore_is_paused_unless_it_says_otherwise(string option, bool isPaused)
+    {
+        var path = Save("one.jsonl", """
+            {"task_id": "7", "task": {"name": "order", "format": "+1h", "callback": {"url": "http://shop.test/"}}}
+            """);
+
+        var restored = await SucceedAsync(Shell, "restore", option, path, "--yes");
+
+        var task = await CallAsync("queryTask?name=order");
+        await CallAsync("deleteTask", """{"name": "order"}""");
+        Assert.That(task.GetProperty("state").GetString(), Is.EqualTo(isPaused ? "paused" : "scheduled"));
+        Assert.That(restored.Output.TrimEnd(), Does.EndWith(isPaused ? "resume --paused-by restore" : "Restored."));
+    }
+
     [TestCase("x.jsonl")]
     [TestCase("x.jsonl.gz")]
     public async Task A_backup_brings_back_what_was_deleted(string name)

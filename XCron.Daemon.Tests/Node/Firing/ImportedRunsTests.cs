@@ -183,7 +183,7 @@ internal sealed class ImportedRunsTests : IDisposable
         other.Time.NowMs = _clock.NowMs;
         foreach (var created in (int[])[1, 0])
         {
-            var import = await other.PostAsync("/xcron/import", export);
+            var import = await other.PostAsync("/xcron/import?paused=false", export);
             Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(created), import.Text);
             Assert.That(import.Data.GetProperty("unchanged").GetInt32(), Is.EqualTo(1 - created), import.Text);
         }

@@ -35,7 +35,7 @@ internal sealed class AuditFields
     private static readonly AuditFields Backfill = new(
         "task_id name state since until timezone again plan total done scheduled_time step stopped_by start_time "
         + "end_time",
-        ("run", Run), ("next", Step));
+        ("run", Run), ("waits_for", Run), ("next", Step));
 
     private static readonly Dictionary<Type, AuditFields> OfData = new()
     {

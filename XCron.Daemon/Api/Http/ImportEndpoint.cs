@@ -27,9 +27,9 @@ internal sealed class ImportEndpoint(
             {
                 Doc = "Finds what the import would refuse, and writes nothing.",
             },
-            new(Paused, FieldType.Boolean, TrueOrFalse)
+            new(Paused, FieldType.Boolean, "\"true\" (the default) or \"false\"")
             {
-                Doc = "Creates every unfinished task paused. Nothing of it is sent until it is resumed.",
+                Doc = "Creates every unfinished task paused, until you resume it. With false, tasks send at once.",
             },
             new(Replace, FieldType.Boolean, TrueOrFalse)
             {
@@ -54,7 +54,7 @@ internal sealed class ImportEndpoint(
         if (wrong is not null)
             return query.Refuse(wrong, query[wrong]!);
         var note = query[ChangeNote.Field.Name] ?? "";
-        var isPaused = query[Paused] == "true";
+        var isPaused = query[Paused] != "false";
         if (!ChangeNote.Fits(note))
             return query.Refuse(ChangeNote.Field.Name, note);
 

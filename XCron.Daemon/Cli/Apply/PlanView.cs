@@ -61,6 +61,7 @@ internal sealed class PlanView(Invocation cli)
         {
             "create" => Styled.Green("+ create "),
             "delete" => Styled.Red("- delete "),
+            _ when change.Fields.Contains("name") => Styled.Yellow("~ rename "),
             _ => Styled.Yellow($"~ {change.Action} "),
         };
         Line(verb, $"{change.Kind} ", Styled.Bold(label));

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Backups;
 
@@ -25,8 +26,11 @@ internal static class RestoreCommand
     private static readonly Option<bool> Replace =
         Options.Switch("--replace", "Replace periodic tasks that have the same name and another id, and pause them");
 
-    private static readonly Option<bool> Paused =
-        Options.Switch("--paused", "Create the tasks paused, so that nothing is sent until you resume them");
+    private static readonly Option<bool> Paused = new("--paused")
+    {
+        Description = "Send nothing until you resume the tasks. This is the default; --paused=false sends at once",
+        DefaultValueFactory = static _ => true,
+    };
 
     private static readonly Option<string> Prefix =
         Options.Text("--prefix", "TEXT", "Only tasks whose names begin with this, and their chains");
@@ -45,10 +49,10 @@ internal static class RestoreCommand
         Examples =
         [
             "xcron restore xcron.jsonl --dry-run",
-            "xcron restore xcron.jsonl --paused",
-            "xcron restore xcron.jsonl --paused --replace",
-            "xcron restore xcron.jsonl --only pay/settle --paused",
-            "xcron restore s3://bucket/xcron/ --cluster 5f2c81d0 --paused",
+            "xcron restore xcron.jsonl",
+            "xcron restore xcron.jsonl --replace",
+            "xcron restore xcron.jsonl --only pay/settle",
+            "xcron restore s3://bucket/xcron/ --cluster 5f2c81d0",
         ],
     };
 
@@ -73,8 +77,8 @@ internal static class RestoreCommand
         Say(cli, origin);
         WarnOfSkipped(cli, path, found.Errors);
 
-        // With --paused, the dry run reports no late runs, because paused tasks send nothing. A second dry run without
-        // it finds what the resume will send.
+        // The dry run reports no late runs of paused tasks, because they send nothing. A second dry run without the
+        // pause finds what the resume will send.
         var shown = source.IsPaused && found.Created > 0
             ? (await ImportAsync(cli, source with { IsPaused = false }, isDryRun: true)).Data
             : found;
@@ -94,8 +98,12 @@ internal static class RestoreCommand
             Say(cli, result.Data.Failed == 0
                 ? Styled.Green("Restored.")
                 : Styled.Yellow($"Restored only in part.{LossOf(result.Data)}"));
-            if (cli.Get(Paused) || result.Data.Replaced > 0)
-                Say(cli, "See what is paused with \"xcron list --paused-by restore\". Resume only what must run.");
+            if ((source.IsPaused && result.Data.Created > 0) || result.Data.Replaced > 0)
+            {
+                Say(cli, "Paused tasks send nothing. Delete those that must not run any more, and resume the others:");
+                Say(cli, $"  {CommandLines.ListRestored}");
+                Say(cli, $"  {CommandLines.ResumeAllRestored}");
+            }
         }
 
         if (cli.IsJson)
@@ -139,7 +147,7 @@ internal static class RestoreCommand
         }
 
         if (found.Overdue + found.OneTime > 0 && !cli.Get(Paused))
-            yield return "With --paused, nothing is sent until you have looked at the tasks and resumed them.";
+            yield return "Without --paused=false, nothing is sent until you have looked at the tasks and resumed them.";
     }
 
     private static IEnumerable<Styled> ReplacementsOf(Invocation cli, ImportResponse found)
@@ -273,7 +281,7 @@ internal static class RestoreCommand
             {
                 Query =
                 [
-                    ("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null),
+                    ("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : "false"),
                     ("replace", cli.Get(Replace) ? "true" : null),
 
                     // Only some tasks of a backup do not end the problem data_lost, for example.

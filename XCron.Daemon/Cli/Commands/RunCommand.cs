@@ -19,10 +19,13 @@ internal static class RunCommand
     private static readonly Option<bool> Again =
         Options.Switch("--again", "Repeat the last failed run, or the one that --at or the id names");
 
+    private static readonly Option<bool> Extra =
+        Options.Switch("--extra", "Run a one-time task now, although it will also run at its time");
+
     public static readonly CliCommand Command =
         new("run", "Run a task now, send a skipped run, or repeat one", RunAsync)
     {
-        Takes = [Task, Wait, At, Again, OwnBody.Body, OwnBody.Text, OwnBody.FileOfText],
+        Takes = [Task, Wait, At, Again, Extra, OwnBody.Body, OwnBody.Text, OwnBody.FileOfText],
         Remarks = "The schedule does not change. With the id of a run, --wait alone only follows it. Ctrl-C stops "
             + "waiting, but does not cancel the run.",
         Examples =
@@ -105,6 +108,8 @@ internal static class RunCommand
             body["again"] = toRepeat.RunId;
         else if (at is not null)
             body["scheduled_time"] = at.ToApi();
+        if (cli.Get(Extra))
+            body["extra"] = true;
         if (cli.IsDryRun && Holdup.Of(task) is { } holdup)
             cli.Terminal.Warn($"the node refuses a run for now or a later time. {holdup.Describe()}");
         if (cli.IsDryRun)

@@ -62,6 +62,17 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         _ => throw new UnreachableException($"No repair: {repair}."),
     };
 
+    /// <summary>Names the time that holds another one back. A team learns only the time of another team's task.
+    /// </summary>
+    public static TaskTime Of(Hold hold, NamePrefix? team) => team?.Covers(hold.Name) == false
+        ? new() { ScheduledTime = new Moment(hold.ScheduledMs) }
+        : new()
+        {
+            TaskId = hold.Task?.Id.ToString(),
+            Name = ResponseValue.OrNull(hold.Name),
+            ScheduledTime = new Moment(hold.ScheduledMs),
+        };
+
     public Zone ZoneOf(TaskRecord task) => tasks.ZoneOf(task) ?? defaultZone;
 
     /// <summary>
@@ -127,6 +138,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             StoppedBy = stoppedBy,
             Run = stopped is not null && isVisible
                 ? Of(step!, tasks.AccountOf(step!).At(stopped.ScheduledMs))
+                : null,
+            WaitsFor = isActive && stoppedBy is null && tasks.Order.HoldOfBackfill(first) is { } hold
+                ? Of(hold, team)
                 : null,
             StartTime = new Moment(backfill.BeganMs),
             EndTime = Moment.OrNull(backfill.EndedMs),

@@ -42,7 +42,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
 
     /// <summary>
     /// Returns null if the task is not in order, if nothing waits and nothing has gone wrong, or if the task only waits
-    /// for a backfill.
+    /// for a backfill that is not held back itself.
     /// </summary>
     public static Backlog? Of(TaskRecord task, ITaskReader state, long nowMs)
     {
@@ -128,7 +128,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var seen = new HashSet<(TaskId, long)>();
         while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs)))
         {
-            var earlier = order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state);
+            var earlier = root.IsBackfill
+                ? order.HoldOfBackfill(holder)
+                : order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state);
             if (earlier is null)
                 break;
             root = earlier;

@@ -46,10 +46,13 @@ internal static class RestoredTask
 
     /// <summary>
     /// Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays, but loses its end.
+    /// If that end has passed, the earlier pause is over, and the restore's pause takes its place.
     /// </summary>
     public static void Pause(TaskRecordMessage task, PauseMessage pause)
     {
-        if (task.Phase == (int)TaskPhase.Scheduled)
+        var isPauseOver = task is { Phase: (int)TaskPhase.Paused, Pause.UntilMs: not 0 }
+            && task.Pause.UntilMs <= pause.TimeMs;
+        if (task.Phase == (int)TaskPhase.Scheduled || isPauseOver)
         {
             task.Phase = (int)TaskPhase.Paused;
             task.Pause = pause;

@@ -86,6 +86,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public SharedPauses Pauses => _tables.Pauses;
 
+    public RestorePauses RestorePauses => _tables.RestorePauses;
+
     public FailureLog Failures => _tables.Failures;
 
     public StartTable Start => _tables.Start;

@@ -323,6 +323,8 @@ internal sealed record TaskRecord
         }
     }
 
+    public bool IsPausedByRestore => Phase == TaskPhase.Paused && !IsPausedOnPurpose;
+
     /// <summary>
     /// Whether the task is paused, but not by a restore. Any other pause can replace the pause of a restore.
     /// </summary>

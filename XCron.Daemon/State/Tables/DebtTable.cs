@@ -62,8 +62,6 @@ internal sealed class DebtTable
     /// <summary>The watched tasks with a failed run that has not been retried, in the order of their ids.</summary>
     public IEnumerable<TaskId> FindWithFailures() => FindIds(static entry => entry.HasFailedRun);
 
-    public IEnumerable<TaskId> FindPausedByRestore() => FindIds(static entry => entry.IsPausedByRestore);
-
     /// <summary>The tasks that have outstanding times, each with its oldest such time, oldest first.</summary>
     public List<(long OldestMs, TaskId Task)> FindOutstanding() =>
         FindSorted(static entry => entry.Outstanding > 0, static entry => entry.OldestMs);
@@ -94,7 +92,6 @@ internal sealed class DebtTable
             _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts)
             {
                 HasFailedRun = after.FailCount != 0,
-                IsPausedByRestore = after.Phase == TaskPhase.Paused && !after.IsPausedOnPurpose,
             });
             _earliestMs = Math.Min(_earliestMs, deadlineMs);
         }
@@ -130,7 +127,5 @@ internal sealed class DebtTable
     {
         /// <summary>Whether the task's FailCount is not 0. A retry takes a run out of that count.</summary>
         public bool HasFailedRun { get; init; }
-
-        public bool IsPausedByRestore { get; init; }
     }
 }

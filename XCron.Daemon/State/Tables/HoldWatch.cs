@@ -58,9 +58,13 @@ internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
     private static bool HasOnlyMoreFollowers(Role before, Role after) =>
         before.FollowerCount < after.FollowerCount && before with { FollowerCount = after.FollowerCount } == after;
 
-    /// <summary>The calendar counts too, because a task holds others back while its plan is outdated.</summary>
+    /// <summary>
+    /// The calendar counts too, because a task holds others back while its plan is outdated. So does the step of its
+    /// backfill, because another backfill waits only until the step that it needs is done.
+    /// </summary>
     private static bool HaveTimesChanged(TaskRecord before, TaskRecord after) =>
-        Order.FirstOpenMs(before) != Order.FirstOpenMs(after) || before.Plan?.CalendarHash != after.Plan?.CalendarHash;
+        Order.FirstOpenMs(before) != Order.FirstOpenMs(after) || before.Plan?.CalendarHash != after.Plan?.CalendarHash
+        || before.Backfill?.Active?.Step != after.Backfill?.Active?.Step;
 
     /// <summary>
     /// Whether other tasks can wait for this task, through needs or through in_order. A need also waits for the steps

@@ -57,6 +57,8 @@ internal interface ITaskReader : ITaskLookup
 
     SharedPauses Pauses { get; }
 
+    RestorePauses RestorePauses { get; }
+
     /// <summary>The latest failed runs of all tasks.</summary>
     FailureLog Failures { get; }
 

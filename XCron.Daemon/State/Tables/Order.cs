@@ -30,8 +30,10 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     public Hold? HoldOf(TaskRecord task, long timeMs)
     {
         var run = task.Runs.FindAt(timeMs);
-        if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true } or { IsOfBackfill: true })
+        if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true })
             return null;
+        if (run is { IsOfBackfill: true })
+            return run.State == RunState.NotBegun ? NeedOfBackfill(task, timeMs) : null;
 
         // An extra run, such as a manual run for a time that is not owed, does not wait for earlier times.
         var isExtraRun = run is not null && !task.Ordering.RetriesUntilDone(run);
@@ -39,7 +41,19 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
             return earlier;
 
         var hasBegun = run is not null && run.State != RunState.NotBegun;
-        return hasBegun ? null : NeedOf(task, timeMs);
+        return hasBegun ? null : NeedOf(task, timeMs, isOfBackfill: false);
+    }
+
+    /// <summary>What the run of a backfill for this step and time has to wait for, or null.</summary>
+    public Hold? NeedOfBackfill(TaskRecord step, long timeMs) =>
+        state.Version.Has(Rule.BackfillsWaitForNeeds) ? NeedOf(step, timeMs, isOfBackfill: true) : null;
+
+    /// <summary>What the step that has the turn in a task's backfill is waiting for, or null.</summary>
+    public Hold? HoldOfBackfill(TaskRecord first)
+    {
+        if (first.Backfill?.Active is not { } backfill || state.Find(Backfills.TurnOf(backfill)) is not { } step)
+            return null;
+        return step.Runs.OfBackfill is { } run ? HoldOf(step, run.ScheduledMs) : null;
     }
 
     /// <summary>
@@ -51,7 +65,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         var steps = openSteps?.OldestAround(task.Id, timeMs) is { } around
             ? new[] { state.Find(around.Before), task, state.Find(around.After) }.OfType<TaskRecord>()
             : StepsAround(task);
-        return Oldest(steps, untilMs: timeMs - 1, isNeed: false);
+        return Oldest(steps, FirstOpenMs, untilMs: timeMs - 1, isNeed: false);
     }
 
     /// <summary>
@@ -175,12 +189,13 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// <summary>
     /// The oldest open time up to and including untilMs. If two tasks have that time, the first is named.
     /// </summary>
-    private static Hold? Oldest(IEnumerable<TaskRecord> tasks, long untilMs, bool isNeed)
+    private static Hold? Oldest(
+        IEnumerable<TaskRecord> tasks, Func<TaskRecord, long> openMsOf, long untilMs, bool isNeed)
     {
         Hold? oldest = null;
         foreach (var task in tasks)
         {
-            var firstMs = FirstOpenMs(task);
+            var firstMs = openMsOf(task);
             if (firstMs <= untilMs)
             {
                 oldest = new Hold(NameOf(task), task, firstMs, isNeed);
@@ -189,6 +204,22 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         }
 
         return oldest;
+    }
+
+    /// <summary>
+    /// Like <see cref="FirstOpenMs"/> of a step in the needed task's chain, for a waiter in a backfill. The step's
+    /// backfill counts only while it has yet to send the time through the needed task. Otherwise a backfill could wait
+    /// for itself, or two backfills for each other.
+    /// </summary>
+    private static long FirstOpenForBackfillMs(TaskRecord step, TaskRecord needed, TaskRecord waiter, long timeMs)
+    {
+        if (step.Backfill?.Active is not { } backfill)
+            return FirstOpenMs(step);
+
+        var isOwn = waiter.Backfill?.FirstTask == step.Id;
+        var hasPassed = backfill.Steps.Take(backfill.Step).Any(done => done.TaskId == needed.Id.Value)
+            && (backfill.Times.Count == 1 || backfill.Times[1] > timeMs);
+        return isOwn || hasPassed ? new RecordAccount(step).FirstUnsettledMs : FirstOpenMs(step);
     }
 
     private bool CanCauseFault(TaskRecord? before, EncodedDefinition after)
@@ -204,10 +235,10 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         return !state.Needs.IsEmpty && after.Type == TaskType.Periodic;
     }
 
-    private Hold? NeedOf(TaskRecord task, long timeMs) => task.Definition.Needs
-        .Select(name => NeedOf(name, timeMs)).OfType<Hold>().MinBy(static hold => hold.ScheduledMs);
+    private Hold? NeedOf(TaskRecord task, long timeMs, bool isOfBackfill) => task.Definition.Needs
+        .Select(name => NeedOf(name, task, timeMs, isOfBackfill)).OfType<Hold>().MinBy(static hold => hold.ScheduledMs);
 
-    private Hold? NeedOf(string name, long timeMs)
+    private Hold? NeedOf(string name, TaskRecord waiter, long timeMs, bool isOfBackfill)
     {
         if (state.FindByName(name) is not { IsWatched: true } needed)
             return new Hold(name, null, timeMs, IsNeed: true);
@@ -218,11 +249,14 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         // If the first step that was found follows another task, that task is missing.
         if (first.Definition.After is { } missing)
             return new Hold(missing.Name, null, timeMs, IsNeed: true);
-        if (Oldest(steps, timeMs, isNeed: true) is { } open)
+        if (Oldest(steps, OpenMsOf, timeMs, isNeed: true) is { } open)
             return open;
 
         // A change of the calendar can bring an earlier due time, so the time waits until the chain is planned again.
         return state.Calendars.IsOutdated(first) ? new Hold(NameOf(first), first, timeMs, IsNeed: true) : null;
+
+        long OpenMsOf(TaskRecord step) =>
+            isOfBackfill ? FirstOpenForBackfillMs(step, needed, waiter, timeMs) : FirstOpenMs(step);
     }
 
     /// <summary>The task, and the steps with in_order before and after it, earlier steps first.</summary>

@@ -64,6 +64,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public SharedPauses Pauses { get; } = new();
 
+    public RestorePauses RestorePauses { get; } = new();
+
     public QueueTable Queues => Tasks.Queues;
 
     public CalendarTable Calendars { get; } = new();
@@ -275,6 +277,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             KeptInQueues.Add(after);
         PauseEnds.TaskChanged(before, after);
         Pauses.TaskChanged(before, after);
+        RestorePauses.TaskChanged(before, after);
         Backfilling.TaskChanged(before, after);
         _openSteps.TaskChanged(before, after);
     }

@@ -16,6 +16,22 @@ internal static class ActionRefusals
     public static readonly Wording NothingToPause =
         new("the task has no future run, so it cannot be paused", "任务以后不会再执行，无法暂停");
 
+    public static Wording HasYetToRun(object? time, object? task) => new(
+        "the task has yet to run at its own time, {0}, so a run now would do its work twice. To send its own run now, "
+        + "call updateTask with the format \"+0s\" (xcron update {1} --schedule +0s), and resume the task if it is "
+        + "paused. For a second run, add \"extra\": true (--extra)",
+        "任务还会在 {0} 按时执行，现在再执行会把同一件事做两遍。要立即发送它自己的那次执行，请调用 updateTask 并把 format 设为 "
+        + "\"+0s\"（xcron update {1} --schedule +0s）；任务已暂停时还需恢复它。确实要多执行一次，请加上 \"extra\": true（--extra）",
+        time, task);
+
+    public static Wording NeedsLaterStep(object? task, object? needed) => new(
+        "{0} needs {1}, but their branches of the chain need each other, and a backfill sends one branch after the "
+        + "other; link these tasks with @after instead",
+        "{0} 依赖 {1}，但任务链中它们所在的分支互相依赖，而补跑是逐个分支发送的。请改用 @after 连接这些任务",
+        task, needed);
+
+    public static readonly Wording BackfillWithNeeds = new("a backfill of a task with needs", "补跑有依赖的任务");
+
     public static readonly Wording NotPaused = new("the task is not paused", "任务没有暂停");
 
     public static readonly Wording NothingToDismiss = new(

@@ -212,6 +212,17 @@ internal static class ChangeWarnings
 
     public static Wording OnDay(DateOnly day) => new("on {0:yyyy-MM-dd}", "{0:yyyy-MM-dd} 这一天", day);
 
+    public static Wording PauseLosesEnd(object? until) => new(
+        "Somebody had paused this task until {0}. It stays paused after that, until you resume it by its name or id.",
+        "有人曾把这个任务暂停到 {0}。在那之后它仍保持暂停，直到你按名称或 ID 恢复它。",
+        until);
+
+    public static Wording Renamed(object? task) => new(
+        "The request no longer declares {0}, which has the same schedule and callback. So that task is renamed, and "
+        + "keeps its id and its runs. To get a new task instead, delete it first.",
+        "请求不再声明 {0}，而它的时间安排和回调与此相同，所以它被改名，并保留 ID 和执行记录。如果要新建任务，请先删除它。",
+        task);
+
     public static Wording Gap(object? task, object? period) => new(
         "After this change, {0} has no run {1}, and done_within will not report that.",
         "修改后，{0} 在 {1}没有执行，也不会报告逾期。",

@@ -107,9 +107,16 @@ internal static class RunWarnings
         runs);
 
     public static Wording IgnoresLimits(object? tasks) => new(
-        "A backfill ignores start_at, deadline and needs. This concerns {0}.",
-        "补跑不受开始时间、最晚开始时间和依赖的限制。涉及：{0}。",
+        "A backfill ignores start_at and deadline. This concerns {0}.",
+        "补跑不受开始时间和最晚开始时间的限制。涉及：{0}。",
         tasks);
+
+    /// <param name="needed">Null if the key does not see that task.</param>
+    public static Wording WaitsForNeed(object? step, string? needed, object? time) => new(
+        "The backfill waits at {0}, which needs the run of {1} for {2}. It goes on by itself when that run has "
+        + "succeeded or is dismissed.",
+        "补跑在 {0} 处等待，因为它依赖 {1} 在 {2} 的执行。那次执行成功或被忽略之后，补跑会自动继续。",
+        step, needed is null ? new Wording("another team's task", "其他团队的任务") : Wording.Same(needed), time);
 
     public static Wording SendsPaused(object? tasks) =>
         new("The backfill also sends the runs of paused tasks: {0}.", "补跑也会发送已暂停任务的执行：{0}。", tasks);
@@ -189,12 +196,6 @@ internal static class RunWarnings
     public static readonly Wording HungUp = new(
         "xcron hung up, because the response was still open at the timeout; this may have ended the work",
         "超时的时候响应仍未结束，xcron 已断开连接，工作可能因此中断");
-
-    public static Wording AlsoAtItsTime(object? time) => new(
-        "This is an extra run. The task also runs at its own time, {0}, with another run id. To prevent that, delete "
-            + "it after this run.",
-        "这是一次额外的执行。任务仍会在 {0} 以另一个执行 ID 再执行一次。如不需要，请在这次执行之后删除任务。",
-        time);
 
     public static Wording SecondId(object? run) => new(
         "Run {0} was retrying. This run has another id, so the service cannot tell that it is the same work.",

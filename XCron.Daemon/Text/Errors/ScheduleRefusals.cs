@@ -323,6 +323,13 @@ internal static class ScheduleRefusals
         + "later «end_at»",
         "«format»：今天已经执行过，而从明天到 «end_at» 表达式不会触发。请推迟结束时间");
 
+    public static Wording LosesRunsOfToday(object? tomorrow) => new(
+        "«format» cannot get these hours now, because today still has runs to come, and their new hours lie before a "
+        + "run that it has had; change it after today's last run, or set «start_at» to \"{0:O} 00:00\" to drop them",
+        "现在不能把 «format» 改为这些钟点：今天还有执行，而它们的新钟点早于今天已有的一次执行。请在今天最后一次执行之后修改，"
+        + "或把 «start_at» 设为 {0:O} 00:00 以放弃这些执行",
+        tomorrow);
+
     public static Wording DismissedAtOldHour(object? until) => new(
         "«format» cannot get another hour now, because runs up to {0} are dismissed, and would be sent at the new "
         + "hour; change it after that time",

@@ -21,7 +21,7 @@ interface TaskTime {
 interface Backfill {
   task_id: string; name?: string; state: string; since: string; until: string; timezone: string; again?: boolean;
   plan?: string; total: number; done: number; scheduled_time?: string; step?: string; stopped_by?: string;
-  run?: TaskTime; message?: string; next?: NextStep; start_time: string; end_time?: string;
+  run?: TaskTime; waits_for?: TaskTime; message?: string; next?: NextStep; start_time: string; end_time?: string;
 }
 
 interface Queue {

@@ -108,7 +108,7 @@ function drawPlace({ kind, name = '', match, family = match, tasks = [] }, own) 
   switch (own ? '' : kind) {
     case '': return drawLink(String(own), family ? words.showTasks : text.action.open);
     case 'tasks_paused': return drawLink('/tasks?state=paused&type=1', words.showTasks);
-    case 'restore_unfinished': return drawLink('/tasks?state=paused&paused_by=restore&type=1', words.showTasks);
+    case 'restore_unfinished': return drawLink('/tasks?state=paused&paused_by=restore', words.showTasks);
     case 'calendar_ending': return drawLink(`/calendars?name=${encodeURIComponent(name)}`, words.openCalendar);
     case 'queue_backlog':
     case 'queue_paused': return drawLink('/queues', text.queues.title);

@@ -1,4 +1,5 @@
-// "Run now": one more run, for the current time. For one repeating task, it can get a body of its own.
+// "Run now": one more run, for the current time. For one repeating task, it can get a body of its own. A one-time task
+// that waits for its time gets no second run: its own run is moved to now.
 
 import { ApiError, post } from '../core/api.js';
 import { h } from '../core/elements.js';
@@ -14,6 +15,7 @@ import { valuesOf } from './task-request.js';
 /** @typedef {import('./task-request.js').Values} Values */
 
 const Repeating = 1;
+const OneTime = 2;
 
 /** After these errors, the question must not invite a second run. */
 const MayHaveStarted = ['outcome_unknown', 'partly_written', 'internal_error'];
@@ -22,19 +24,39 @@ const MayHaveStarted = ['outcome_unknown', 'partly_written', 'internal_error'];
 export async function askAndRun(tasks) {
   const [{ type, callback }] = tasks;
   if (tasks.length === 1 && type === Repeating && callback?.method !== 'GET') return askWithBody(tasks[0]);
-  return await confirmLoss(questionOf(tasks)) && change('runTask', await unedited(tasks), text.done.started);
+  if (!await confirmLoss(questionOf(tasks))) return false;
+
+  // If such a task has run since it was shown, the node refuses the new time.
+  const agreed = await unedited(tasks);
+  const [moved, added] = [agreed.filter(awaitsItsTime), agreed.filter(task => !awaitsItsTime(task))];
+  const results = await Promise.all([
+    change('updateTask', moved, text.done.started, { fieldsOf: () => ({ format: '+0s' }) }),
+    change('runTask', added, text.done.started),
+  ]);
+  return results.every(Boolean);
 }
+
+/** @param {Known} task */
+const awaitsItsTime = ({ type, state }) => type === OneTime && state === 'scheduled';
 
 /** @param {Known[]} tasks @param {boolean} [hasOwnBody] */
 const questionOf = (tasks, hasOwnBody) => ({
   title: words.title(named(tasks)),
-  loss: words.now(number(tasks.length), exact(now()))
+  loss: startOf(tasks)
     + (tasks.some(task => startsFollowers(task, hasOwnBody)) ? text.send.followers : '')
     + (tasks.length === 1 ? retriesOf(tasks[0]) : words.ownLimits),
   lines: tasks.length > 1 ? firstOf(tasks.map(nameOf)) : [],
   warning: !hasOwnBody && tasks.some(task => task.open_failure) && words.noRetry,
   action: hasOwnBody ? words.action : text.action.run,
 });
+
+/** @param {Known[]} tasks */
+function startOf(tasks) {
+  const moved = tasks.filter(awaitsItsTime).length;
+  const added = tasks.length - moved;
+  return [added > 0 && words.now(number(added), exact(now())), moved > 0 && words.early(number(moved))]
+    .filter(Boolean).join(' ');
+}
 
 /** An extra run is owed to no due time, so even a task in order gives up on it. @param {Known} task */
 function retriesOf({ retry, type, in_order, next_run_time, predecessor, state }) {

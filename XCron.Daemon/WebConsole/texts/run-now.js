@@ -6,6 +6,9 @@ const english = {
   title: (what = '') => `Run ${what} now?`,
   now: (count = '', time = '') =>
     `This starts ${count === '1' ? '1 new run' : `${count} new runs`} for the current time, ${time}.`,
+  early: (count = '') => count === '1'
+    ? 'The one-time task runs now, and not again at its time.'
+    : `The ${count} one-time tasks run now, and not again at their times.`,
   oneAttempt: ' It gets 1 attempt, and is not retried.',
   attempts: (count = 0) => ` If it fails, xcron stops after at most ${count} attempts.`,
   keepsTrying: (period = '') => ` If it fails, xcron keeps trying for up to ${period}.`,
@@ -27,6 +30,7 @@ const english = {
 const chinese = {
   title: what => `立即执行 ${what}？`,
   now: (count, time) => `将以当前时间 ${time} 新开始 ${count} 次执行。`,
+  early: count => `${count} 个一次性任务将立即执行，到原定时间不再执行。`,
   oneAttempt: '它只尝试 1 次，不会重试。',
   attempts: count => `如果失败，xcron 最多尝试 ${count} 次就停止。`,
   keepsTrying: period => `如果失败，xcron 最多持续尝试 ${period}。`,

@@ -64,7 +64,7 @@ internal sealed class ApplyTests
         await _world.PassAsync(2);
         await _world.RestartAsync(downSeconds: 7 * 86_400);
         using var imported = new JobWorld();
-        await imported.DoAsync("import", await _world.BackupAsync("export"));
+        await imported.DoAsync("import?paused=false", await _world.BackupAsync("export"));
 
         var answer = await _world.DoAsync("apply", Request("", task));
 

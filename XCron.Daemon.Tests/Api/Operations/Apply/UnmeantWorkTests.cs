@@ -127,7 +127,7 @@ internal sealed class UnmeantWorkTests
         await _world.DoAsync("setQueue", """{"name": "t/bank"}""");
         await _world.ApplyAsync("", Item("a", Monthly, "\"queue\": \"t/bank\""));
         using var other = new JobWorld();
-        await other.DoAsync("import", await _world.BackupAsync());
+        await other.DoAsync("import?paused=false", await _world.BackupAsync());
 
         var data = await other.DoAsync("setQueue", """{"name": "t/bank", "max_concurrent": 5}""");
 

@@ -80,7 +80,7 @@ internal sealed class AcceptedIsRestoredTests
             backup = Regex.Replace(backup, ",\"stored_values\":\"[^\"]*\"", "").Replace("+", @"\\u002B");
         var host = new ApiHost(state: new SchedulerState());
 
-        var import = await host.PostAsync("/xcron/import", backup);
+        var import = await host.PostAsync("/xcron/import?paused=false", backup);
 
         Assert.That(import.Code, Is.Zero, import.Text);
         Assert.That(
@@ -103,7 +103,7 @@ internal sealed class AcceptedIsRestoredTests
             "");
 
         var import = await new ApiHost(state: new SchedulerState())
-            .PostAsync("/xcron/import", isOf04 ? of04 : backup);
+            .PostAsync("/xcron/import?paused=false", isOf04 ? of04 : backup);
 
         Assert.That((import.Code, import.Data.GetProperty("created").GetInt32()), Is.EqualTo((0, 1)), import.Text);
     }
@@ -123,7 +123,7 @@ internal sealed class AcceptedIsRestoredTests
         var body = await world.PostAsync("updateTask", """{"name":"a","callback":{"text":"y"}}""");
 
         var backup = await world.BackupAsync();
-        var import = await new ApiHost(state: new SchedulerState()).PostAsync("/xcron/import", backup);
+        var import = await new ApiHost(state: new SchedulerState()).PostAsync("/xcron/import?paused=false", backup);
         Assert.That((other.Code, body.Code, import.Code), Is.EqualTo((0, 1041, 0)), import.Text);
     }
 
@@ -140,7 +140,7 @@ internal sealed class AcceptedIsRestoredTests
         for (var number = 0; number < 50_000; number++)
             old.Journal.Add(new ChangeEntry(create) { Name = $"team2/{number}" });
 
-        await new ApiHost(state: restored).PostAsync("/xcron/import", await host.SaveAsync("backup"));
+        await new ApiHost(state: restored).PostAsync("/xcron/import?paused=false", await host.SaveAsync("backup"));
 
         Assert.That(restored.Journal.Entries, Has.Count.EqualTo(old.Journal.Entries.Count).And.Count.AtMost(40_000));
         Assert.That(restored.Journal.Bytes, Is.AtMost(old.Journal.Bytes));
@@ -164,7 +164,7 @@ internal sealed class AcceptedIsRestoredTests
             file = file.Replace("\"task\":{", "\"task\":{\"set\":\"pay\",");
         var restored = new SchedulerState();
 
-        var import = await new ApiHost(state: restored).PostAsync("/xcron/import", file);
+        var import = await new ApiHost(state: restored).PostAsync("/xcron/import?paused=false", file);
 
         Assert.That(import.Code, Is.Zero, import.Text);
         Assert.That(restored.FindByName("a")?.NextDueMs, Is.EqualTo(create.FirstDueMs));
@@ -177,7 +177,7 @@ internal sealed class AcceptedIsRestoredTests
     {
         var host = new ApiHost(state: new SchedulerState());
 
-        await host.PostAsync("/xcron/import", $$"""
+        await host.PostAsync("/xcron/import?paused=false", $$"""
             {"change":{"order":1,"time":"1","name":"a","after":"{\"format\":\"@daily\"}"},"stored_values":"{{stored}}"}
             """);
 
@@ -206,8 +206,8 @@ internal sealed class AcceptedIsRestoredTests
         {
             var state = new SchedulerState();
             var host = new ApiHost(limit, state) { Time = { NowMs = world.Clock.NowMs } };
-            var dry = await host.PostAsync($"/xcron/import?{query}dry_run=true", backup);
-            var real = await host.PostAsync($"/xcron/import?{query}dry_run=false", backup);
+            var dry = await host.PostAsync($"/xcron/import?paused=false&{query}dry_run=true", backup);
+            var real = await host.PostAsync($"/xcron/import?paused=false&{query}dry_run=false", backup);
             Assert.That(real.Code, Is.Zero, () => $"{when}: {real.Text}");
             Assert.That(WithoutDryRun(dry.Data), Is.EqualTo(WithoutDryRun(real.Data)), when);
             return (host, state);

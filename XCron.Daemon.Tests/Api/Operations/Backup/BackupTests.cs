@@ -17,8 +17,8 @@ namespace XCron.Daemon.Tests.Api.Operations.Backup;
 [WithAndWithoutType]
 internal sealed class BackupTests
 {
-    private const string Import = "/xcron/import";
-    private const string DryRun = "/xcron/import?dry_run=true";
+    private const string Import = "/xcron/import?paused=false";
+    private const string DryRun = "/xcron/import?paused=false&dry_run=true";
 
     private readonly RunningHost _old = new();
     private readonly RunningHost _new = new();

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.Api.Operations.Backup;
 [WithAndWithoutType]
 internal sealed class BrokenChainTests
 {
-    private const string Import = "/xcron/import";
+    private const string Import = "/xcron/import?paused=false";
     private const string Missing = """, "queue": "missing" """;
 
     private static readonly string Settle = TaskOf("pay/settle", "@daily");
@@ -20,9 +20,9 @@ internal sealed class BrokenChainTests
         new("createTask", Settle),
         new("createTasks", $$"""{"tasks": [{{Settle}}]}"""),
         new("apply", $$"""{"set": "pay", "tasks": [{{Settle}}]}"""),
-        new("import", Line(1, "pay/settle", "@daily")),
-        new("import", Line(77, "pay/settle", "@daily")),
-        new("import", Chain()),
+        new("import?paused=false", Line(1, "pay/settle", "@daily")),
+        new("import?paused=false", Line(77, "pay/settle", "@daily")),
+        new("import?paused=false", Chain()),
         new("updateTask", """{"task_id": "9", "name": "pay/settle"}"""),
     ];
 
@@ -58,7 +58,7 @@ internal sealed class BrokenChainTests
 
     [TestCase("createTask", "{0}")]
     [TestCase("apply", """{{"set": "pay", "tasks": [{0}]}}""")]
-    [TestCase("import", """{{"task_id": "77", "task": {0}}}""")]
+    [TestCase("import?paused=false", """{{"task_id": "77", "task": {0}}}""")]
     public async Task A_predecessor_that_would_run_after_its_follower_is_refused(string call, string body)
     {
         var (state, host) = await BreakAsync(ClusterVersions.Newest);
@@ -106,7 +106,7 @@ internal sealed class BrokenChainTests
         var state = ApiHost.NewState();
         var host = new ApiHost(state: state);
 
-        var dry = await host.PostAsync($"{Import}?dry_run=true", Chain(send: fault));
+        var dry = await host.PostAsync($"{Import}&dry_run=true", Chain(send: fault));
         var real = await host.PostAsync(Import, Chain(send: fault));
 
         Assert.That($"{dry.Data.GetProperty("errors")}", Is.EqualTo($"{real.Data.GetProperty("errors")}"));
@@ -150,7 +150,7 @@ internal sealed class BrokenChainTests
     }
 
     [TestCase("backup", "", true)]
-    [TestCase("backup", "?part=true", false)]
+    [TestCase("backup", "&part=true", false)]
     [TestCase("export", "", false)]
     public async Task A_whole_backup_brings_back_a_follower_that_waits_for_its_predecessor(
         string file, string query, bool isRestored)
@@ -201,7 +201,7 @@ internal sealed class BrokenChainTests
     {
         var (_, host) = await BreakAsync(ClusterVersions.Newest);
 
-        var dry = await host.PostAsync($"{Import}?dry_run=true", Chain());
+        var dry = await host.PostAsync($"{Import}&dry_run=true", Chain());
 
         Assert.That((dry.Code, dry.Data.GetProperty("created").GetInt32()), Is.EqualTo((0, 1)), dry.Text);
     }

@@ -67,7 +67,7 @@ internal sealed class ExportImportTests
         var (otherState, other) = NewHost();
         other.Time.NowMs += 86_400_000;
 
-        var import = await other.PostAsync("/xcron/import", export);
+        var import = await other.PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(Creates.Length), import.Text);
         using (Assert.EnterMultipleScope())
@@ -91,7 +91,7 @@ internal sealed class ExportImportTests
         var export = await ExportAsync(_host);
         var hash = _state.StateHash();
 
-        var import = await _host.PostAsync("/xcron/import", export);
+        var import = await _host.PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(
             import.Data.GetRawText(),
@@ -110,8 +110,8 @@ internal sealed class ExportImportTests
         var otherContent = taken.Replace("http://a.test", "http://b.test");
         var otherIds = taken.Replace("\"task_id\":\"10", "\"task_id\":\"20");
 
-        var content = await _host.PostAsync("/xcron/import", otherContent);
-        var names = await _host.PostAsync("/xcron/import", otherIds);
+        var content = await _host.PostAsync("/xcron/import?paused=false", otherContent);
+        var names = await _host.PostAsync("/xcron/import?paused=false", otherIds);
 
         using (Assert.EnterMultipleScope())
         {
@@ -130,7 +130,7 @@ internal sealed class ExportImportTests
         await other.PostAsync("/xcron/createTask", Creates[1]);
         var proposed = other.Replica.Proposed.Count;
 
-        var import = await other.PostAsync("/xcron/import?dry_run=true", export);
+        var import = await other.PostAsync("/xcron/import?paused=false&dry_run=true", export);
 
         using (Assert.EnterMultipleScope())
         {
@@ -159,7 +159,7 @@ internal sealed class ExportImportTests
         Finish(log, session, 1002, AttemptOutcome.Succeeded);
         var (otherState, other) = NewHost();
 
-        var import = await other.PostAsync("/xcron/import", await ExportAsync(_host));
+        var import = await other.PostAsync("/xcron/import?paused=false", await ExportAsync(_host));
 
         Assert.That(import.Data.GetProperty("finished").GetInt32(), Is.EqualTo(1), import.Text);
         var (oneShot, paused, running) =
@@ -200,8 +200,8 @@ internal sealed class ExportImportTests
         var (otherState, other) = NewHost();
         var export = await ExportAsync(_host);
 
-        var import = await other.PostAsync("/xcron/import", export);
-        var again = await other.PostAsync("/xcron/import", export);
+        var import = await other.PostAsync("/xcron/import?paused=false", export);
+        var again = await other.PostAsync("/xcron/import?paused=false", export);
 
         using (Assert.EnterMultipleScope())
         {
@@ -235,7 +235,7 @@ internal sealed class ExportImportTests
         var before = Find(1005).Runs.Select(run => run.Sequence).ToArray();
 
         var (restored, other) = NewHost();
-        await other.PostAsync("/xcron/import", export);
+        await other.PostAsync("/xcron/import?paused=false", export);
         var restoredLog = new AppliedLog(restored);
         restoredLog.Apply(Sessions.Renew(session));
         Claim(restoredLog, session, Of(restored, 1005), firstMs + 1_800_000, ClaimAction.Start);
@@ -260,7 +260,7 @@ internal sealed class ExportImportTests
         var (otherState, other) = NewHost();
         var export = await ExportAsync(_host);
 
-        await other.PostAsync("/xcron/import", export);
+        await other.PostAsync("/xcron/import?paused=false", export);
 
         AssertSameButForWhoHasIt(Of(otherState, 1006), Find(1006));
         Assert.That(Of(otherState, 1006).QueuedDueMs, Is.EqualTo(firstMs + 90_000));
@@ -282,7 +282,7 @@ internal sealed class ExportImportTests
             Finish(log, session, 1001, AttemptOutcome.Sending);
         var (otherState, other) = NewHost();
 
-        await other.PostAsync("/xcron/import", await _host.SaveAsync(call));
+        await other.PostAsync("/xcron/import?paused=false", await _host.SaveAsync(call));
 
         var task = Of(otherState, 1001);
         Assert.That(ClaimRules.MaySendAgain(task, task.Run!), Is.EqualTo(!wasAnnounced));
@@ -303,7 +303,7 @@ internal sealed class ExportImportTests
         var other = NewHost().Item2;
         var export = await ExportAsync(_host);
 
-        var import = await other.PostAsync("/xcron/import", export);
+        var import = await other.PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(CodesOf(import), Is.Empty, import.Text);
         Assert.That(await ExportAsync(other), Is.EqualTo(export).And.Contain("queued_time").And.Contain("retry_time"));
@@ -322,7 +322,7 @@ internal sealed class ExportImportTests
         var (otherState, other) = NewHost();
         var export = await ExportAsync(_host);
 
-        var import = await other.PostAsync("/xcron/import", export);
+        var import = await other.PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(CodesOf(import), Is.Empty, import.Text);
         Assert.That(Of(otherState, 1006).Run!.Body, Is.EqualTo("""{"amount":1.50}"""u8.ToArray()));
@@ -332,7 +332,7 @@ internal sealed class ExportImportTests
     [Test]
     public async Task A_line_of_a_former_version_has_its_run_made_again_as_its_first_due_time()
     {
-        await _host.PostAsync("/xcron/import", """
+        await _host.PostAsync("/xcron/import?paused=false", """
             {"task_id":"7","due_time":"1800000000","run_sequence":4,"task":{"type":2,"format":"+1h",
              "callback":{"url":"http://a.test"}}}
             """.ReplaceLineEndings(""));
@@ -353,7 +353,7 @@ internal sealed class ExportImportTests
         RunByHand(log, 1002);
         var (otherState, other) = NewHost();
 
-        await other.PostAsync("/xcron/import", await ExportAsync(_host));
+        await other.PostAsync("/xcron/import?paused=false", await ExportAsync(_host));
 
         Assert.That(Find(1002).Run!.IsByHand);
         AssertSameButForWhoHasIt(Of(otherState, 1002), Find(1002));
@@ -366,7 +366,7 @@ internal sealed class ExportImportTests
         var (otherState, other) = NewHost();
         other.Time.NowMs = 1_960_000_000_000;
 
-        var import = await other.PostAsync("/xcron/import", await ExportAsync(_host));
+        var import = await other.PostAsync("/xcron/import?paused=false", await ExportAsync(_host));
 
         Assert.That(CodesOf(import), Is.Empty, import.Text);
         Assert.That(Of(otherState, 1005).NextDueMs, Is.EqualTo(Find(1005).NextDueMs));
@@ -381,7 +381,7 @@ internal sealed class ExportImportTests
             """);
         var (otherState, other) = NewHost();
 
-        var import = await other.PostAsync("/xcron/import", await ExportAsync(_host));
+        var import = await other.PostAsync("/xcron/import?paused=false", await ExportAsync(_host));
 
         Assert.That(CodesOf(import), Is.Empty, import.Text);
         Assert.That(Of(otherState, 1001).NextDueMs, Is.EqualTo(Find(1001).NextDueMs));
@@ -393,7 +393,7 @@ internal sealed class ExportImportTests
     {
         const string Task = """{"type":2,"format":"+1h","paused":true,"callback":{"url":"http://a.test"}}""";
 
-        await _host.PostAsync("/xcron/import", $$"""
+        await _host.PostAsync("/xcron/import?paused=false", $$"""
             {"task_id":"7","task":{{Task}} }
             {"task_id":"8","state":"scheduled","task":{{Task}} }
             """);
@@ -440,7 +440,8 @@ internal sealed class ExportImportTests
     {
         const string Good = """{"task_id":"7","task":{"type":2,"format":"+1s","callback":{"url":"http://a.test"}}}""";
 
-        var import = await _host.PostAsync("/xcron/import", $"{Good}\n\n{line}\r\n{Good.Replace("7", "8")}");
+        var import = await _host.PostAsync(
+            "/xcron/import?paused=false", $"{Good}\n\n{line}\r\n{Good.Replace("7", "8")}");
 
         var error = import.Data.GetProperty("errors").EnumerateArray().Single();
         using (Assert.EnterMultipleScope())
@@ -455,7 +456,7 @@ internal sealed class ExportImportTests
     [Test]
     public async Task A_line_by_hand_starts_from_now()
     {
-        await _host.PostAsync("/xcron/import", """
+        await _host.PostAsync("/xcron/import?paused=false", """
             {"task_id":"7","create_time":"1500000000","task":{"type":1,"format":"@daily","callback":{"url":"http://a"}}}
             """.Trim());
 
@@ -472,7 +473,7 @@ internal sealed class ExportImportTests
             $$"""{"task_id":"{{id}}","task":{"type":2,"format":"+1s","callback":{"url":"http://a.test"} } }""");
         var text = string.Join('\n', lines.Append(new string('x', TaskLineKind.MaxLineBytes(1024) + 1)).Append("{}"));
 
-        var context = ApiHost.ChunkedRequest("/xcron/import", Encoding.UTF8.GetBytes(text), 100);
+        var context = ApiHost.ChunkedRequest("/xcron/import?paused=false", Encoding.UTF8.GetBytes(text), 100);
         var import = await host.SendAsync(context);
 
         using (Assert.EnterMultipleScope())
@@ -486,7 +487,8 @@ internal sealed class ExportImportTests
     [Test]
     public async Task At_most_100_errors_are_shown_and_all_are_counted()
     {
-        var import = await _host.PostAsync("/xcron/import", string.Join('\n', Enumerable.Repeat("{}", 250)));
+        var import = await _host.PostAsync(
+            "/xcron/import?paused=false", string.Join('\n', Enumerable.Repeat("{}", 250)));
 
         Assert.That(import.Data.GetProperty("errors").GetArrayLength(), Is.EqualTo(100));
         Assert.That(import.Data.GetProperty("failed").GetInt32(), Is.EqualTo(250));
@@ -499,7 +501,7 @@ internal sealed class ExportImportTests
             $$"""{"task_id":"{{id}}","task":{"type":2,"format":"+1s","callback":{"url":"http://a.test"} } }""");
         _host.Replica.EndingAfter = (1, new ProposeOutcome.Unknown());
 
-        var import = await _host.PostAsync("/xcron/import", string.Join('\n', lines));
+        var import = await _host.PostAsync("/xcron/import?paused=false", string.Join('\n', lines));
 
         using (Assert.EnterMultipleScope())
         {

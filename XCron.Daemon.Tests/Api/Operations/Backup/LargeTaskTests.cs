@@ -88,7 +88,8 @@ internal sealed class LargeTaskTests
     {
         var body = $$"""{"x":"{{new string('y', MaxRequestBytes + 1024)}}"}""";
 
-        var import = await _host.PostAsync("/xcron/import", $$"""{"task_id":"7","task":{{Create(body)}} }""");
+        var import = await _host.PostAsync(
+            "/xcron/import?paused=false", $$"""{"task_id":"7","task":{{Create(body)}} }""");
 
         var error = import.Data.GetProperty("errors").EnumerateArray().Single();
         Assert.That(error.GetProperty("code").GetInt32(), Is.EqualTo(1041));
@@ -105,7 +106,7 @@ internal sealed class LargeTaskTests
         var taken = ApiHost.NewState();
 
         var import = await new ApiHost(MaxRequestBytes, taken)
-            .SendAsync(ApiHost.ChunkedRequest("/xcron/import", export, 4096));
+            .SendAsync(ApiHost.ChunkedRequest("/xcron/import?paused=false", export, 4096));
 
         using (Assert.EnterMultipleScope())
         {

@@ -174,7 +174,7 @@ internal sealed class RandomBackupTests
         var restored = new SchedulerState();
         var backup = await host.SaveAsync("backup");
 
-        var import = await new ApiHost(state: restored).PostAsync("/xcron/import", backup);
+        var import = await new ApiHost(state: restored).PostAsync("/xcron/import?paused=false", backup);
 
         Assert.That(import.Code, Is.Zero, () => $"{when}: {import.Text}\n{backup}");
         var (before, after) = (await stored.OfAsync(state), await stored.OfAsync(restored));
@@ -203,7 +203,7 @@ internal sealed class RandomBackupTests
             log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = queue.Name }));
         var export = await host.SaveAsync("export");
 
-        var import = await new ApiHost(state: imported).PostAsync("/xcron/import", export);
+        var import = await new ApiHost(state: imported).PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(import.Code, Is.Zero, () => $"{when}: {import.Text}\n{export}");
         Assert.That(RunsOf(imported), Is.EqualTo(RunsOf(state)), when);

@@ -327,7 +327,7 @@ internal sealed class CalendarStoryTests : IDisposable
         using var restored = new JobWorld();
         await restored.DoAsync("setCalendar", CalendarOf(off: "", on: ""));
 
-        await restored.DoAsync("import", await _world.BackupAsync(call));
+        await restored.DoAsync("import?paused=false", await _world.BackupAsync(call));
         await restored.DoAsync("setCalendar", CalendarOf(off: "", on: "01-17"));
 
         var task = restored.Tasks.FindByName("pay")!;

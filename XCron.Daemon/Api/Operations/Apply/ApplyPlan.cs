@@ -97,7 +97,7 @@ internal sealed class ApplyPlan : IDisposable
             }
 
             var before = Calendars.Find(item.Name!);
-            var after = new StoredCalendar(read.Calendar);
+            var after = read.ToStored(before);
 
             // Only a key with a prefix has a guard.
             if (State.Guard is { } guard)

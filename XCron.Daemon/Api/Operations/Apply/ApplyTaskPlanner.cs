@@ -70,6 +70,7 @@ internal sealed class ApplyTaskPlanner
     {
         // All items are read first, which finds all renames. A task can come before the renamed task that it follows.
         var items = _plan.ItemsOf(ApplyItem.Task, _request.Tasks).ConvertAll(task => Read(task.Item, task.Json));
+        FindUnstatedRenames(items);
         foreach (var read in items)
             PlanItem(read);
         if (_request.Prunes)
@@ -221,6 +222,32 @@ internal sealed class ApplyTaskPlanner
         return new ReadTask(item, task, record, renamedFrom, errors);
     }
 
+    /// <summary>Gives each new item the task that it renames without renamed_from, or an error if that is unclear.
+    /// </summary>
+    private void FindUnstatedRenames(List<ReadTask> items)
+    {
+        if (!items.Exists(static read => read.Record is null) || !_renames.Lost.Any())
+            return;
+
+        List<LookAlikes.Gained> gained = [];
+        foreach (var (index, read) in items.Index())
+        {
+            var task = read.Task;
+            var namesZone = task.Has(TaskFields.Timezone);
+            if (read is { Record: null, Errors: [] } && _planner.Normalize(ref task, _nowMs) is null)
+                gained.Add(new(index, EncodedDefinition.Decode(task.Encode()), namesZone));
+        }
+
+        foreach (var (index, renamed, error) in new LookAlikes(_renames, _request.Prunes, _nowMs).Find(gained))
+        {
+            items[index] = items[index] with { Record = renamed };
+            if (renamed is null)
+                items[index].Errors.Add(error!);
+            else
+                _plan.Report.WarnOfEffects(items[index].Item, [ChangeWarnings.Renamed(renamed.Definition.Name)]);
+        }
+    }
+
     /// <summary>Plans the steps for an item of the request, or reports its errors.</summary>
     private void PlanItem(ReadTask read)
     {
@@ -357,16 +384,17 @@ internal sealed class ApplyTaskPlanner
     }
 
     /// <summary>
-    /// Warns if the request drops a watched task and creates a similar one, which may be a rename without renamed_from.
-    /// The new task does not know that the old task has done Monday, and could do Monday again. Returns whether it has
-    /// warned.
+    /// Warns if the request drops a watched task and creates one that may be the same job with another schedule or
+    /// callback. The new task does not know that the old task has done Monday, and could do Monday again. Returns
+    /// whether it has warned.
     /// </summary>
     private bool WarnOfHiddenRename()
     {
         var created = _tasks.Values.Where(static planned => CreatesTaskThatMayOwe(planned.Task)).ToList();
         if (created.Count == 0)
             return false;
-        var dropped = _renames.Dropped.Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
+        var dropped = _renames.Lost.Where(static task => task.IsWatched).Take(MaxNamed).Select(DebtWarnings.NameOf)
+            .ToList();
         if (dropped.Count == 0)
             return false;
 

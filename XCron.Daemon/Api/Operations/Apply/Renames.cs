@@ -21,6 +21,9 @@ internal sealed class Renames(ApplyPlan plan, string set)
     // By the name that each task has now.
     private readonly Dictionary<string, (TaskRecord Task, string NewName)> _all = new(StringComparer.Ordinal);
 
+    // By the new name.
+    private readonly Dictionary<string, string> _oldNames = new(StringComparer.Ordinal);
+
     /// <summary>The tasks that follow or need a renamed task.</summary>
     public IEnumerable<TaskId> Dependents =>
         _all.SelectMany(pair => pair.Value.Task.Followers.Concat(_state.Needs.Of(pair.Key))).Distinct().Order();
@@ -30,13 +33,22 @@ internal sealed class Renames(ApplyPlan plan, string set)
         .OfType<TaskRecord>().Where(task => !plan.Lists(ApplyItem.Task, task.Definition.Name))
         .ToLookup(static task => task.FormerName, StringComparer.Ordinal);
 
-    /// <summary>The tasks with done_within that the request no longer declares under any name.</summary>
-    public IEnumerable<TaskRecord> Dropped =>
-        Undeclared.SelectMany(static same => same).Where(task => task.IsWatched && !IsRenamed(task.Definition.Name));
+    /// <summary>The named tasks of the set that the request no longer declares under any name.</summary>
+    public IEnumerable<TaskRecord> Lost => Undeclared.SelectMany(static same => same)
+        .Where(task => task.Definition.Name is { Length: > 0 } name && !IsRenamed(name));
 
     public bool IsRenamed(string name) => _all.ContainsKey(name);
 
     public string NewNameOf(string name) => _all.TryGetValue(name, out var rename) ? rename.NewName : name;
+
+    public string OldNameOf(string name) => _oldNames.GetValueOrDefault(name, name);
+
+    /// <summary>Remembers the rename of a task that is not renamed yet.</summary>
+    public void Add(TaskRecord task, string name)
+    {
+        _all.Add(task.Definition.Name, (task, name));
+        _oldNames[name] = task.Definition.Name;
+    }
 
     /// <summary>Finds out whether an item renames a task, and remembers that. Returns the error, or null.</summary>
     /// <param name="name">The name of the item.</param>
@@ -63,9 +75,10 @@ internal sealed class Renames(ApplyPlan plan, string set)
         task ??= Undeclared[name].FirstOrDefault(candidate => !IsRenamed(candidate.Definition.Name));
         if (task is null)
             return null;
-        return _all.TryAdd(task.Definition.Name, (task, name))
-            ? null
-            : ApiError.BadRequest($"renamed_from is {from}, which another task of the request takes over already");
+        if (IsRenamed(task.Definition.Name))
+            return ApiError.BadRequest($"renamed_from is {from}, which another task of the request takes over already");
+        Add(task, name);
+        return null;
     }
 
     /// <summary>The old name of a renamed task that this definition follows or needs, or null.</summary>
@@ -81,7 +94,7 @@ internal sealed class Renames(ApplyPlan plan, string set)
             return task;
 
         var definition = EncodedDefinition.Decode(task.DefinitionBytes);
-        definition.Needs = string.Join(' ', task.Definition.Needs.Select(NewNameOf));
+        definition.Needs = string.Join(' ', task.Definition.Needs.Select(NewNameOf).Order(StringComparer.Ordinal));
         if (task.Definition.After is { Name: var old })
         {
             var format = definition.Format;

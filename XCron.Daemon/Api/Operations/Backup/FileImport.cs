@@ -8,6 +8,7 @@ using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -210,6 +211,8 @@ internal sealed class FileImport(
             return null;
         }
 
+        if (options.IsPaused && item.Task.Pause?.UntilMs > options.Pause.TimeMs)
+            report.Warn(line, [ChangeWarnings.PauseLosesEnd(UnixTime.Format(item.Task.Pause.UntilMs))]);
         if (options.IsPaused)
             RestoredTask.Pause(item.Task, options.Pause);
 

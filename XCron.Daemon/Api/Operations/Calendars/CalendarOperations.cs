@@ -5,7 +5,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
@@ -28,18 +27,18 @@ internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settin
             return noMemory;
 
         // The forecast comes before the proposal. After the proposal, the owners would already be replanning the tasks.
-        var after = new StoredCalendar(request.Calendar);
+        var after = request.ToStored(before);
         Wording[] warnings = [];
         var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, [], out warnings);
         warnings = [.. new DeclaringSets(state).OfCalendar(before?.Message, after.Message), .. warnings];
         if (!request.IsDryRun)
         {
-            var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeCalendar(request.Calendar));
+            var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeCalendar(after.Message));
             if (state.ErrorOf(outcome, default) is { } error)
                 return error;
         }
 
-        return CalendarPresenter.Of(request.Calendar, state) with
+        return CalendarPresenter.Of(after.Message, state) with
         {
             Effect = effect,
             Warnings = [.. request.Warnings, .. CalendarPresenter.WarningsOf(after, before, state), .. warnings],

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Platform;
@@ -40,6 +41,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     public IReadOnlyList<Wording> Warnings => _warnings;
 
+    public bool HasNeeds => _steps.Exists(static step => step.Task.Definition.Needs.Length > 0);
+
     /// <summary>The revisions on which the plan rests. The log refuses the backfill if a task has changed.</summary>
     public IEnumerable<ExpectedTask> Expected =>
         Tasks.Select(static one => new ExpectedTask { TaskId = one.Id.Value, Revision = one.Revision });
@@ -60,7 +63,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         backfill = new Backfill { SinceMs = sinceMs, UntilMs = untilMs };
         List<long> times = [];
-        var error = FindSteps() ?? RefuseChain() ?? FindTimes(times) ?? RefuseOpenRuns(times) ?? LeaveOut(times);
+        var error = FindSteps() ?? RefuseChain() ?? RefuseLaterNeed() ?? FindTimes(times) ?? RefuseOpenRuns(times)
+            ?? LeaveOut(times);
         if (error is not null)
             return error;
 
@@ -121,14 +125,20 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             if (_steps.Count == BackfillState.MaxSteps)
                 return Limit(ActionRefusals.TooManySteps(BackfillState.MaxSteps));
             _steps.Add(step);
-            foreach (var id in step.Task.Followers.Reverse())
+            List<TaskRecord> followers = [];
+            foreach (var id in step.Task.Followers)
             {
                 // A follower that is not found has just been deleted, or is outside the prefix of the key.
                 if (state.Tasks.Find(id) is not { } follower)
                     return state.Guard is null ? StateErrors.KeptChanging : Unseen();
                 if (follower.Definition.After?.When == AfterWhen.Succeeds)
-                    next.Push(StepOf(follower, step));
+                    followers.Add(follower);
             }
+
+            if (followers.Count > BackfillState.MaxSteps)
+                return Limit(ActionRefusals.TooManySteps(BackfillState.MaxSteps));
+            foreach (var follower in Enumerable.Reverse(StepOrder.Sort(followers, state.Tasks.Order)))
+                next.Push(StepOf(follower, step));
         }
 
         return _earlier.TrueForAll(step => state.Shows(step.Id)) ? null : Unseen();
@@ -155,6 +165,20 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
         var hasOtherBackfill = state.Tasks.Order.FindBackfill(task) is not null;
         return hasOtherBackfill ? state.ErrorOf(ResultCode.InBackfill, default(Subject)) : null;
+    }
+
+    /// <summary>Refuses a step that would run before a step which it needs.</summary>
+    private ApiError? RefuseLaterNeed()
+    {
+        var later = _steps.Select(static step => step.Task.Definition.Name).ToHashSet();
+        foreach (var step in _steps)
+        {
+            later.Remove(step.Task.Definition.Name);
+            if (Array.Find(step.Task.Definition.Needs, later.Contains) is { } needed)
+                return new ApiError(ApiCode.Conflict, ActionRefusals.NeedsLaterStep(NameOf(step.Task), needed));
+        }
+
+        return null;
     }
 
     /// <summary>Adds the due times of the range that the backfill may send, and warns of the other times.</summary>
@@ -379,6 +403,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         if (limited.Count > 0)
             _warnings.Add(RunWarnings.IgnoresLimits(NameTasks(limited)));
 
+        _warnings.AddRange(_steps.Select(step => DescribeWait(step, times)).OfType<Wording>().Take(MaxNamed));
+
         var paused = tasks.FindAll(static one => one.Phase == TaskPhase.Paused);
         if (paused.Count > 0)
             _warnings.Add(RunWarnings.SendsPaused(NameTasks(paused)));
@@ -401,9 +427,22 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         _warnings.AddRange(needers.Select(needer => WarningOf(needer, times[0])).OfType<Wording>().Take(MaxNamed));
     }
 
+    /// <summary>Says what a step will wait for, unless the backfill itself sends that run.</summary>
+    private Wording? DescribeWait(Step step, List<long> times)
+    {
+        var lastMs = times.FindLast(timeMs => !step.LeftOut.Contains(timeMs));
+        if (lastMs == 0 || state.Tasks.Order.NeedOfBackfill(step.Task, lastMs) is not { } hold)
+            return null;
+        if (times.Contains(hold.ScheduledMs) && _steps.Exists(other => other.Task.Id == hold.Task?.Id))
+            return null;
+
+        var needed = RunReports.Of(hold, state.Guard?.Prefix);
+        return RunWarnings.WaitsForNeed(
+            NameOf(step.Task), needed.Name ?? needed.TaskId, DebtCauses.Format(hold.ScheduledMs, Zone));
+    }
+
     private static bool HasLimitThatBackfillIgnores(TaskRecord step, long firstMs) =>
-        step.Definition is { Needs: [_, ..] } or { Terms.DeadlineMs: not 0 }
-        || step.Definition.Terms.StartAtMs > firstMs;
+        step.Definition.Terms.DeadlineMs != 0 || step.Definition.Terms.StartAtMs > firstMs;
 
     /// <summary>The latest backfill with again that has already repeated some of these times, or null.</summary>
     private Backfill? FindEarlierRepetition(List<long> times) => task.Backfill?.All.LastOrDefault(former =>

@@ -49,7 +49,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
     {
         if (timeMs == 0 || timeMs > state.NowMs || task.IsAboutToSkip(timeMs))
             return null;
-        return state.Tasks.Order.HoldOf(task, timeMs) is { } hold ? Of(hold) : null;
+        return state.Tasks.Order.HoldOf(task, timeMs) is { } hold ? RunReports.Of(hold, state.Guard?.Prefix) : null;
     }
 
     public TaskRunResponse With(TaskRunResponse row, TaskAccount account, TimeAccount time)
@@ -95,15 +95,6 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
     }
 
     /// <summary>If the hold is in a task that the caller may not see, only its time is shown.</summary>
-    private TaskTime Of(Hold hold) => state.Guard?.Prefix.Covers(hold.Name) == false
-        ? new() { ScheduledTime = new Moment(hold.ScheduledMs) }
-        : new()
-        {
-            TaskId = hold.Task?.Id.ToString(),
-            Name = ResponseValue.OrNull(hold.Name),
-            ScheduledTime = new Moment(hold.ScheduledMs),
-        };
-
     /// <summary>A row for several skipped times shows the repair of its first unsettled time.</summary>
     private TaskRunResponse WithSkipped(TaskRunResponse row, TaskAccount account, FinishedRun skips)
     {

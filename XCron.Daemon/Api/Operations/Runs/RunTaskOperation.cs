@@ -48,6 +48,9 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
                 Doc = "Instead of scheduled_time: repeats this run, which must have ended.",
             },
             static (request, runId) => request.Again = runId)
+        .Flag(
+            "extra", "For a one-time task that has yet to run: starts a run now, although it also runs at its time.",
+            static (request, value) => request.AllowsExtra = value)
         .Add(
             new("body", FieldType.ObjectOrArray, FieldRefusals.OwnBody(OwnBodies.MaxBodyBytes))
             {
@@ -86,8 +89,11 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         var key = request.Key;
         var body = request.Body;
 
-        // The verdict on a past time needs the current state of that time and of its day.
-        if ((request.HasTime || request.Repeats) && !await state.Replica.ReadBarrierAsync(caller.Aborted))
+        // The verdict on a past time needs the current state of that time and of its day. And another node may just
+        // have created or replaced a one-time task.
+        var mayBeOneTime = key.FindIn(state.Tasks) is not { Definition.Type: TaskType.Periodic };
+        var needsCurrentState = request.HasTime || request.Repeats || (mayBeOneTime && !request.AllowsExtra);
+        if (needsCurrentState && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
         var task = key.FindIn(state.Tasks);
         var gate = new RepairGate(state, budget, caller.Role);
@@ -141,10 +147,29 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         // The time has succeeded or already has a run, so nothing is proposed.
         if (verdict?.Outcome == RepairOutcome.Known)
             return ChangePresenter.ResponseOf(new(task!.Id, request.ScheduledMs) { Existing = true }, null);
+        if (task is not null && RefuseExtra(task, request) is { } twice)
+            return twice;
 
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeRun(command));
         Wording[] warnings = task is null ? [] : [.. verdict?.Warnings ?? [], .. WarningsOf(task, request) ?? []];
         return state.ResultOf(key, outcome, warnings.Length == 0 ? null : warnings);
+    }
+
+    /// <summary>
+    /// A one-time task that has yet to run would do its work twice, with two run ids. Such a task takes no body, and
+    /// the log says that.
+    /// </summary>
+    private static ApiError? RefuseExtra(TaskRecord task, Request request)
+    {
+        var dueMs = Math.Max(task.NextDueMs, task.QueuedDueMs);
+        if (task.Definition.Type != TaskType.OneShot || dueMs == 0 || request.AllowsExtra || !request.Body.IsEmpty)
+            return null;
+
+        var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
+        return new ApiError(
+            ApiCode.Conflict,
+            ActionRefusals.HasYetToRun(DebtCauses.Format(dueMs, Zone.Utc), target),
+            ApiReason.ExtraRequired);
     }
 
     /// <summary>Whether neither the task's runs nor its schedule have this time.</summary>
@@ -168,15 +193,13 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             : null;
 
     /// <summary>
-    /// A new run of a one-time task may do its work twice: the task is still due, or another run is being retried. In
-    /// all other cases, only followers can need a warning.
+    /// A new run of a one-time task may do its work twice if another run is being retried. In all other cases, only
+    /// followers can need a warning.
     /// </summary>
     private Wording[]? WarningsOf(TaskRecord task, Request request)
     {
         if (task.Definition.Type != TaskType.OneShot || task.Runs.FindAt(request.ScheduledMs) is not null)
             return WarningsOfFollowers(task, request);
-        if (task.NextDueMs != 0)
-            return [RunWarnings.AlsoAtItsTime(DebtCauses.Format(task.NextDueMs, Zone.Utc))];
         return task.Runs.FindFailing() is { } retrying
             ? [RunWarnings.SecondId(RunId.Format(task.Id, retrying.Sequence))]
             : WarningsOfFollowers(task, request);
@@ -247,6 +270,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
         /// <summary>In the form in which a definition stores a body. Empty if the run sends the task's body.</summary>
         public ByteString Body = ByteString.Empty;
+
+        public bool AllowsExtra;
 
         public bool HasTime => ScheduledMs != 0;
 

@@ -28,6 +28,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     /// <summary>Paused tasks have no index. They are only a notice, so their search may end early.</summary>
     private static readonly TimeSpan MaxSearch = TimeSpan.FromMilliseconds(50);
 
+    private readonly RestoreFindings _restores = new(state);
+
     private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
 
     public static IEnumerable<Incident> FailingIncidents(StateAccess state) =>
@@ -53,7 +55,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             state.Tasks.Queues.All.Any(one => one.Limits.IsPaused && state.Guard?.Prefix.Covers(one.Name) != false);
         return
         [
-            .. OfTasks(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
+            .. _restores.Find(),
             .. OfTasks(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
             .. FindStoppedBackfills(),
             .. holdups.Select(static found => found with { CausedBy = CauseOf(found.WaitsFor!) }),
@@ -101,7 +103,9 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         var failing = FailingIncidents(state).Select(static incident => new TaskId((long)incident.Subject)).ToHashSet();
 
         // All steps of a chain count the same waiting times, so only the first step is listed.
-        var behind = Find(state.Tasks.Debts.FindBehind(state.NowMs).Select(static entry => entry.Task));
+        // A task whose backfill waits for a need is behind too, although its own times may be settled.
+        var behind = Find(state.Tasks.Debts.FindBehind(state.NowMs).Select(static entry => entry.Task)
+            .Concat(state.Tasks.Backfilling.Until(long.MaxValue, MaxTasks)));
         var heads = behind.Take(MaxTasks).Select(FirstStepInOrder).DistinctBy(static task => task.Id);
 
         // The root of a backlog is the run that blocks it. Tasks with the same root get one finding. The most urgent
@@ -135,7 +139,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             state.Shows(root.Id) && (IsLate(root) || root.HasFailed || failing.Contains(root.Id));
     }
 
-    /// <summary>The periodic tasks that are paused, and that done_within does not watch.</summary>
+    /// <summary>The periodic tasks that are paused on purpose, and that done_within does not watch.</summary>
     public Finding[] FindPaused()
     {
         if (state.Guard is null && state.Tasks.Counters is { Paused: 0 })
@@ -148,7 +152,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         for (var scanned = 1; !hasMore && scan.MoveNext(); scanned++)
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.Phase == TaskPhase.Paused && frame.ToRecord(queue: null) is { IsWatched: false } task)
+            if (frame.Phase == TaskPhase.Paused
+                && frame.ToRecord(queue: null) is { IsWatched: false, IsPausedOnPurpose: true } task)
             {
                 paused[task.Id] = FoundOf(task, ResponseValue.OrNull(task.Pause?.Note ?? "")) with
                 {

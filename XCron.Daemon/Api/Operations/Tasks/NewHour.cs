@@ -4,6 +4,7 @@ using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -14,17 +15,21 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Corrects an update that changes the hour of a task that has in_order and runs at most once a day, so that no day
-/// gets two runs or none. The day of the next due time keeps its one run: at the new hour if that is still to come, and
-/// otherwise at the old hour. The task stores nothing for this, because its next due time says which day is next.
+/// Corrects an update that changes the hours of a task with done_within, so that no day gets a run more or less. A run
+/// of today that is still to come is sent at its new hour, or at its old hour if the new one has passed. The task
+/// stores nothing for this, because its next due time says how far the day is.
 /// </summary>
 /// <remarks>
 /// On Monday at noon, a task moves from 18:00 to 06:00. Monday still runs at 18:00, and Tuesday at 06:00. If the task
-/// moves from 06:00 to 18:00, Monday has had its run, so the next run is on Tuesday at 18:00.
+/// moves from 06:00 to 18:00, Monday has had its run, so the next run is on Tuesday at 18:00. If it moves from 11:00
+/// and 20:00 to 13:00 and 22:00, Monday has had its first run, so the next one is at 22:00.
 /// <c>record</c> is the task before the update, and has no backlog. <c>calendars</c> exist after the update.
 /// </remarks>
 internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRecord record, long nowMs)
 {
+    /// <summary>A task that runs more often than hourly does not count its runs by the day.</summary>
+    private const int MaxRunsOfDay = 25;
+
     /// <summary>If two expressions have the same days for so many runs, they count as having them for ever.</summary>
     private const int ComparedRuns = 400;
 
@@ -33,46 +38,86 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     private static readonly ApiError HasNoDayLeft = new(ApiCode.BadExpression, ScheduleRefusals.NotAfterToday);
 
     /// <summary>Corrects an update that replaces the next due time. Returns the error, or null.</summary>
-    public ApiError? KeepDay(UpdateTask update)
+    public static ApiError? KeepDay(
+        UpdateTask update, TaskRecord record, ITaskReader state, CalendarTable calendars, long nowMs)
     {
-        if (record is not { IsInOrder: true, IsFollower: false, NextDueMs: not 0 } || update.NextDueMs == 0)
+        if (record.NextDueMs == 0 || update.NextDueMs == 0 || update.Definition.View.Watch.WithinMs == 0)
             return null;
+
+        // Without in_order, times may have passed in a pause or a queue. The update has kept them as due, because the
+        // new schedule has them too. Or it skips them, and the task still owes them.
+        if (!record.IsInOrder && update.NextDueMs <= nowMs)
+            return null;
+        var current = record.IsInOrder ? record : AfterPassedTimes(record, state.Calendars, nowMs);
+        return current.NextDueMs == 0 ? null : new NewHour(state, calendars, current, nowMs).Correct(update);
+    }
+
+    /// <summary>The task as if it had used all its due times up to now.</summary>
+    private static TaskRecord AfterPassedTimes(TaskRecord task, CalendarTable calendars, long nowMs)
+    {
+        task = CalendarPlanner.AsReplanned(task, calendars, nowMs);
+        var isOverdue = task.NextDueMs != 0 && task.NextDueMs <= nowMs;
+        if (!isOverdue || new ScheduleCache().FindDueTimes(task, calendars) is not { } due)
+            return task;
+
+        var (nextMs, delayMs) = due.NextRunAfter(nowMs);
+        var plan = CalendarPlanner.Of(task, calendars)?.Use(task.Plan!, due.Latest(task.NextDueMs, nowMs));
+        return task with { NextDueMs = nextMs, NextDelayMs = (int)delayMs, Plan = plan };
+    }
+
+    /// <summary>The due times of a day. Empty if there are more than <see cref="MaxRunsOfDay"/>.</summary>
+    private static List<long> TimesOf(DateOnly day, DueTimes due, Zone zone)
+    {
+        List<long> times = [];
+        var timeMs = due.NextAfter(zone.StartOf(day) - 1);
+        for (; timeMs != 0 && timeMs <= zone.EndOf(day); timeMs = due.NextAfter(timeMs))
+        {
+            if (times.Count == MaxRunsOfDay)
+                return [];
+            times.Add(timeMs);
+        }
+
+        return times;
+    }
+
+    private ApiError? Correct(UpdateTask update)
+    {
         var after = UpdateTaskHandler.Preview(record, update, state.Version);
         var oldTerms = record.Definition.Terms;
         var newTerms = after.Definition.Terms;
-        if (!after.Definition.IsInOrder || newTerms.Timezone != oldTerms.Timezone)
+        if (newTerms.Timezone != oldTerms.Timezone)
             return null;
-        if (ScheduleParser.Parse(oldTerms.Format, oldTerms.Timezone, nowMs) is not ScheduleParse.Parsed oldParsed)
-            return null;
-        if (ScheduleParser.Parse(newTerms.Format, newTerms.Timezone, nowMs) is not ScheduleParse.Parsed newParsed)
-            return null;
-        if (!HaveSameDays(oldParsed, newParsed))
+        if (ParseCron(oldTerms) is not { } oldParsed || ParseCron(newTerms) is not { } newParsed)
             return null;
 
-        var isNewHour = oldParsed.Schedule.NextAfter(nowMs) != newParsed.Schedule.NextAfter(nowMs);
-        if (isNewHour && RefuseDismissed(newParsed.Zone) is { } refusal)
-            return refusal;
-
-        // The new due time depends on which day has run last. KeepsDay makes a batch refuse the update if the task uses
+        // The new due time depends on which run was the last. KeepsDay makes a batch refuse the update if the task uses
         // another due time before the update is applied.
+        var zone = newParsed.Zone;
+        var isNewHour = oldParsed.Schedule.NextAfter(nowMs) != newParsed.Schedule.NextAfter(nowMs);
+        if (!HaveSameDays(oldParsed, newParsed))
+            return KeepToday(update, after, zone);
+        if (isNewHour && record.IsInOrder && after.IsInOrder && RefuseDismissed(zone) is { } refusal)
+            return refusal;
         update.KeepsDay = isNewHour;
 
         // The three cases: the calendar changes, the task has no calendar, or it keeps its calendar.
         if (after.Definition.Calendar != record.Definition.Calendar)
-            return KeepToday(update, after, newParsed.Zone);
+            return KeepToday(update, after, zone);
         var hasCalendar = record.Plan is not null;
         if (!hasCalendar)
-            return MoveToSameDay(update, after, newParsed.Zone);
+            return MoveToSameDay(update, after, zone);
         if (newTerms.Format != oldTerms.Format && newTerms.StartAtMs == oldTerms.StartAtMs)
-            Replan(update, after, newParsed.Zone);
+            Replan(update, after, zone);
         return null;
     }
 
-    /// <summary>Whether both are cron expressions that run on the same days, and once on each of them.</summary>
+    private ScheduleParse.Parsed? ParseCron(in ScheduleTerms terms) =>
+        ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs)
+            is ScheduleParse.Parsed { Schedule: CrontabSchedule } parsed ? parsed : null;
+
+    /// <summary>Whether both cron expressions run on the same days, and once on each of them.</summary>
     private bool HaveSameDays(ScheduleParse.Parsed one, ScheduleParse.Parsed other)
     {
-        if (one.Schedule is not CrontabSchedule || other.Schedule is not CrontabSchedule)
-            return false;
         var zone = one.Zone;
         var last = DateOnly.MinValue;
         var oneMs = zone.StartOf(zone.DateOf(nowMs)) - 1;
@@ -92,40 +137,79 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         return true;
     }
 
-    /// <summary>If both the old and the new calendar have a run today, today gets exactly one run.</summary>
+    /// <summary>
+    /// If both schedules have runs today, today gets as many runs as one of them has, or a number in between. So it
+    /// gets exactly two runs if both have two.
+    /// </summary>
     private ApiError? KeepToday(UpdateTask update, TaskRecord after, Zone zone)
     {
-        var today = zone.DateOf(nowMs);
-        var endOfYesterdayMs = zone.StartOf(today) - 1;
-        var endOfTodayMs = zone.EndOf(today);
         var oldTask = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
         if (new ScheduleCache().FindDueTimes(after, calendars) is not { } due
             || new ScheduleCache().FindDueTimes(oldTask, state.Calendars) is not { } oldDue)
             return null;
-        var newTodayMs = due.NextAfter(endOfYesterdayMs);
-        if (zone.DateOf(newTodayMs) != today || zone.DateOf(oldDue.NextAfter(endOfYesterdayMs)) != today)
+
+        var today = zone.DateOf(nowMs);
+        var oldTimes = TimesOf(today, oldDue, zone);
+        var newTimes = TimesOf(today, due, zone);
+        var isOverdue = Math.Min(oldTask.NextDueMs, update.NextDueMs) < zone.StartOf(today);
+        if (oldTimes.Count == 0 || newTimes.Count == 0 || isOverdue)
+            return null;
+        update.KeepsDay |= !oldTimes.SequenceEqual(newTimes);
+
+        var used = oldTimes.Count - CountComing(oldTimes, oldTask.NextDueMs);
+        var runs = used + CountComing(newTimes, update.NextDueMs);
+        var wanted = Math.Clamp(
+            runs, Math.Min(oldTimes.Count, newTimes.Count), Math.Max(oldTimes.Count, newTimes.Count));
+        if (runs == wanted)
             return null;
 
-        if (oldTask.NextDueMs > endOfTodayMs && update.NextDueMs == newTodayMs)
+        // The day goes on with the last of its new times. Those before them stand for the runs that it has had.
+        var first = newTimes.Count - (wanted - used);
+        if (runs < wanted)
+            return KeepPassed(update, oldTask, due, newTimes[first], zone);
+
+        (update.NextDueMs, update.NextDelayMs) = due.NextRunAfter(newTimes[first - 1]);
+        update.Plan = CalendarPlanner.Of(after, calendars)?.Use(update.Plan, newTimes[first - 1]);
+        return update.NextDueMs == 0 ? HasNoDayLeft : null;
+
+        // The next due time counts by itself, because it can be at the hour of an earlier schedule.
+        int CountComing(List<long> times, long nextMs) =>
+            nextMs > zone.EndOf(today) ? 0 : Math.Min(times.Count, 1 + times.Count(timeMs => timeMs > nextMs));
+    }
+
+    /// <summary>
+    /// Keeps a run of today whose new time has passed. It stays at its old hour if that comes before the next new time.
+    /// Otherwise it is due at once, for its new time.
+    /// </summary>
+    private ApiError? KeepPassed(UpdateTask update, TaskRecord oldTask, DueTimes due, long passedMs, Zone zone)
+    {
+        var usedMs = Math.Max(new RecordAccount(record).PassedDueMs, update.Skipped?.LastMs ?? 0);
+        if (passedMs < oldTask.NextDueMs && oldTask.NextDueMs < due.NextAfter(passedMs))
         {
-            // Today has had its run at the old hour, so the new hour must not give it a second one.
-            (update.NextDueMs, update.NextDelayMs) = due.NextRunAfter(endOfTodayMs);
-            update.Plan = CalendarPlanner.Of(after, calendars)?.Use(update.Plan, newTodayMs);
-        }
-        else if (newTodayMs <= nowMs && nowMs < oldTask.NextDueMs && oldTask.NextDueMs <= endOfTodayMs)
-        {
-            // The new hour has passed, but today's run is still to come at the old hour. So it stays there.
             update.NextDueMs = oldTask.NextDueMs;
             update.NextDelayMs = oldTask.NextDelayMs;
-            update.KeepsDay = true;
-
-            // The new plan must begin before today's new hour, or today would not be part of it. The hash 0 makes the
-            // owner plan again.
-            if (update.Plan is { } plan && plan.StartMs >= newTodayMs)
-                update.Plan = new CalendarPlan(plan) { CalendarHash = 0, StartMs = newTodayMs - 1 };
+        }
+        else if (passedMs <= usedMs)
+        {
+            var tomorrow = zone.DateOf(nowMs).AddDays(1);
+            return new ApiError(ApiCode.Conflict, ScheduleRefusals.LosesRunsOfToday(tomorrow));
+        }
+        else if (passedMs > record.CreateTimeMs)
+        {
+            (update.NextDueMs, update.NextDelayMs) = due.NextRunAfter(passedMs - 1);
+        }
+        else
+        {
+            // The task did not exist yet at that time, so the new schedule owes no run for it.
+            return null;
         }
 
-        return update.NextDueMs == 0 ? HasNoDayLeft : null;
+        // The new plan must begin before the passed time, or that run would not be part of it. The hash 0 makes the
+        // owner plan again.
+        update.KeepsDay = true;
+        if (update.Plan is { } plan && plan.StartMs >= passedMs)
+            update.Plan = new CalendarPlan(plan) { CalendarHash = 0, StartMs = passedMs - 1 };
+        return null;
     }
 
     /// <summary>

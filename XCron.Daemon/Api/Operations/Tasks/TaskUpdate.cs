@@ -158,12 +158,12 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
                 PassedTimes.Settle(update, in task, record, tasks.Calendars, validator.Calendars);
         }
 
-        // 3. The plan of the calendar. And if a daily task with in_order moves to another hour, such as from 06:00 to
-        // 18:00, NewHour makes sure that no day gets two runs or none.
+        // 3. The plan of the calendar. And if a task with done_within moves to another hour, such as from 06:00 to
+        // 18:00, NewHour makes sure that the day keeps its number of runs.
         if (change.MovesRuns && task.Plan is not null)
             TaskCalendar.SetPlan(update, in task, record, change.HasSameTimes, validator.Calendars, nowMs);
         if (change is { MovesRuns: true, Backlog: null }
-            && new NewHour(tasks, validator.Calendars, record, nowMs).KeepDay(update) is { } error)
+            && NewHour.KeepDay(update, record, tasks, validator.Calendars, nowMs) is { } error)
             return error;
 
         // 4. The future times that a person has already dismissed.

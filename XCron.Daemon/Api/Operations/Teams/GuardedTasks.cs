@@ -48,6 +48,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>Status says only whether the pause of a visible task holds further tasks, not how many.</summary>
     public SharedPauses Pauses => all.Pauses;
 
+    /// <summary>Status uses the counts only to shorten its search among the visible tasks.</summary>
+    public RestorePauses RestorePauses => all.RestorePauses;
+
     /// <summary>Code that shows a hold must check that the key sees the task of the hold.</summary>
     public Order Order => all.Order;
 
