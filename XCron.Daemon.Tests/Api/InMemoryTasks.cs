@@ -45,6 +45,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public TimeIndex PauseEnds { get; } = TimeIndex.ByPauseEnd();
 
+    public TimeIndex Unresolved { get; } = TimeIndex.ByUnresolved();
+
     public SharedPauses Pauses { get; } = new();
 
     public RestorePauses RestorePauses { get; } = new();

@@ -154,6 +154,7 @@ internal sealed class OpenApiTests
             "part dry_run task_id create_time state due_time delay queued_time expire_time run_sequence run_count " +
             "fail_count missed_count runs_by_hand open_runs history body_text task queue failed_run task_type " +
             "task_name task_title task_url task_queue unrepeated format version time xcron stale lost " +
+            "unresolved_times " + Within("unresolved_times", "scheduled_time! since! failed work dismissed") +
             "former_name settled_times " + Within("settled_times", "done dismissed extra forgotten") +
             Within("settled_times.done", EvenTimes) + Within("settled_times.dismissed", EvenTimes) +
             Within("settled_times.extra", EvenTimes) + Within("settled_times.forgotten", "first_time! last_time!") +

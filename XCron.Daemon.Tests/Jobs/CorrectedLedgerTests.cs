@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
@@ -123,24 +124,43 @@ internal sealed class CorrectedLedgerTests : IDisposable
         Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(JobWorld.StartMs + 30_000));
     }
 
+    /// <summary>Here the later time was the right one. The second case shows the former rule.</summary>
+    [TestCase(ClusterVersion.V011, ExpectedResult = "job 120 skipped, job 360 skipped")]
+    [TestCase(ClusterVersion.V09, ExpectedResult = "")]
+    public async Task<string> A_clock_that_is_set_back_keeps_the_times_of_a_former_schedule(ClusterVersion version)
+    {
+        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        await world.CreateAsync("job", "2,6 * * * *", """ "timezone": "UTC", "done_within": 5, "paused": true """);
+        world.Clock.Set(JobWorld.StartMs + 600_000);
+        await world.PassAsync(1);
+        await world.OnJobAsync("updateTask", """ "format": "1 * * * *" """);
+        Assert.That(await world.OutstandingAsync(), Is.EqualTo("job 120 skipped, job 360 skipped"));
+
+        await CorrectAsync(world);
+
+        return await world.OutstandingAsync();
+    }
+
     private Task JumpAsync()
     {
         _world.Clock.Set(JobWorld.StartMs + 600_000);
         return _world.PassAsync(1);
     }
 
-    private async Task CorrectAsync()
+    private Task CorrectAsync() => CorrectAsync(_world);
+
+    private static async Task CorrectAsync(JobWorld world)
     {
-        var aheadMs = _world.Clock.NowMs;
-        _world.Clock.Set(JobWorld.StartMs + 1000);
+        var aheadMs = world.Clock.NowMs;
+        world.Clock.Set(JobWorld.StartMs + 1000);
         var rewind = new DueRewind(
-            _world.Tasks, _world.Proposer, static () => true, _world.Self, _world.Clock, NullLogger.Instance);
+            world.Tasks, world.Proposer, static () => true, world.Self, world.Clock, NullLogger.Instance);
         rewind.ClockSetBack(aheadMs);
         await rewind.RunOnceAsync(CancellationToken.None);
-        var length = _world.LogLength;
+        var length = world.LogLength;
         await rewind.RunOnceAsync(CancellationToken.None);
-        Assert.That(_world.LogLength, Is.EqualTo(length), "a second pass finds nothing to do");
-        await _world.StepAsync();
+        Assert.That(world.LogLength, Is.EqualTo(length), "a second pass finds nothing to do");
+        await world.StepAsync();
     }
 
     private async Task ExpectAsync(string outstanding)

@@ -1,4 +1,6 @@
 using System.Net;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -39,6 +41,66 @@ internal sealed class DismissedRetryTests : IDisposable
         await DismissAsync(isBulk, "\"state\": \"retrying\"");
 
         await AssertAllClearAsync();
+    }
+
+    [Test]
+    public async Task A_dismissal_needs_a_second_command_only_before_the_switch([Values] bool isUpgraded)
+    {
+        using var world = new JobWorld(isUpgraded ? ClusterVersions.Newest : ClusterVersions.Floor)
+        {
+            Respond = JobWorld.Always(HttpStatusCode.InternalServerError),
+        };
+        await world.CreateAsync("pay", "1 8 * * *", $"\"timezone\": \"UTC\", {InOrder}");
+        await world.PassAsync(82);
+        var length = world.LogLength;
+
+        await world.PostAsync("dismissRun", $$"""{"name": "pay", "scheduled_time": "{{world.Calls[0].Time}}"}""");
+
+        Assert.That(world.LogLength - length, Is.EqualTo(isUpgraded ? 1 : 2));
+        Assert.That(world.Tasks.FindByName("pay")!.HasFailed, Is.False);
+    }
+
+    /// <summary>The second case shows the former rule, by which old logs replay.</summary>
+    [TestCase(ClusterVersion.V011, ExpectedResult = false)]
+    [TestCase(ClusterVersion.V09, ExpectedResult = true)]
+    public async Task<bool> A_retry_right_after_the_dismissal_leaves_no_failure(ClusterVersion version)
+    {
+        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await world.CreateAsync("pay", "1 8 * * *", $"\"timezone\": \"UTC\", {InOrder}");
+        await world.PassAsync(82);
+        var task = world.Tasks.FindByName("pay")!;
+
+        await world.Proposer.ProposeAsync(TaskCommands.EncodeDismiss(new()
+        {
+            TaskId = task.Id.Value, Revision = task.Revision, ScheduledMs = task.Run!.ScheduledMs,
+            NowMs = world.Clock.NowMs,
+        }));
+        await world.DoAsync("retryRun", $$"""{"run_id": "{{world.Calls[0].RunId}}"}""");
+        await world.PassAsync(30);
+
+        return world.Tasks.FindByName("pay")!.HasFailed;
+    }
+
+    [Test]
+    public async Task A_person_who_names_the_repetition_of_a_dismissed_time_gets_it_sent(
+        [Values(ClusterVersion.V04, ClusterVersion.V011)] ClusterVersion version)
+    {
+        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await world.CreateAsync("job", "1 8 * * *", DayWorld.Watched);
+        await world.PassAsync(62);
+        await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{world.Calls[0].Time}\"");
+        await world.OnJobAsync("runTask", $"\"again\": \"{world.Calls[0].RunId}\"");
+        await world.PassAsync(2);
+        await world.RaiseToAsync(ClusterVersions.Newest);
+        var repetition = world.Calls[1].RunId;
+
+        await world.OnJobAsync("retryRun", "\"all\": true");
+        await world.PassAsync(2);
+        Assert.That(world.Calls, Has.Count.EqualTo(2));
+        await world.DoAsync("retryRun", $$"""{"run_id": "{{repetition}}"}""");
+        await world.PassAsync(2);
+
+        Assert.That(world.Calls.Skip(1).Select(static call => call.RunId), Is.EqualTo([repetition, repetition]));
     }
 
     private bool IsAlerted() =>

@@ -158,9 +158,10 @@ internal sealed class DoneOnceTests : IDisposable
             Is.EqualTo([true, true, false]));
     }
 
-    [TestCase(0, "2 3")]
-    [TestCase(72, "3 4 5 6")]
-    public async Task A_dismissed_night_stays_so_if_the_schedule_drops_it_and_is_rolled_back(int hours, string sent)
+    [TestCase(0, "2 3", "next 72000 skipped")]
+    [TestCase(72, "3 4 5 6", "")]
+    public async Task A_dismissed_night_stays_so_if_the_schedule_drops_it_and_is_rolled_back(
+        int hours, string sent, string outstanding)
     {
         await _world.CreateAsync("job", "0 4 * * *", InOrder);
         await _world.CreateAsync("next", "@after job");
@@ -171,7 +172,7 @@ internal sealed class DoneOnceTests : IDisposable
         await _world.OnJobAsync("updateTask", """ "format": "0 4 * * *" """);
         await _world.PassHoursAsync(72);
 
-        Assert.That((_world.DaysOf(), await _world.OutstandingAsync()), Is.EqualTo((sent, "")));
+        Assert.That((_world.DaysOf(), await _world.OutstandingAsync()), Is.EqualTo((sent, outstanding)));
         Assert.That(_world.Tasks.FindByName("job")!.Ledger!.Debts, Is.Empty);
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Api;
@@ -49,6 +50,26 @@ internal sealed class RestoredFailureTests
             Assert.That((task.HasFailed, new RecordAccount(task).OutstandingCount), Is.EqualTo((false, 0)));
             Assert.That(new TaskAccount(task, world.Tasks.Failures).Unsettled, Is.Empty);
         }
+    }
+
+    /// <summary>The second case shows the former rule, by which old logs replay.</summary>
+    [TestCase(ClusterVersion.V011, ExpectedResult = false)]
+    [TestCase(ClusterVersion.V09, ExpectedResult = true)]
+    public async Task<bool> A_dismissal_since_covers_all_runs_of_a_one_time_task(ClusterVersion version)
+    {
+        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await world.CreateAsync("job", "+5s", Once);
+        await world.PassAsync(8);
+        await world.OnJobAsync("runTask");
+        await world.PassAsync(2);
+        var backup = await world.BackupAsync();
+        await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{world.Calls[0].Time}\"");
+        await world.DoAsync("deleteTask", Key);
+
+        await world.DoAsync("import", backup);
+
+        Assert.That(world.Calls, Has.Count.EqualTo(2));
+        return world.Tasks.FindByName("job")!.HasFailed;
     }
 
     [Test]

@@ -23,7 +23,7 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
         if (task.Predecessor is { } before)
         {
             var isDone = before.Successes.Exists(one => one.TimeMs == run.TimeMs && one.SaidMs <= audit.AnsweredMs);
-            return isDone ? null : "its predecessor has not done it";
+            return isDone || MayHaveDismissed(before, run.TimeMs, audit) ? null : "its predecessor has not done it";
         }
 
         if (!task.DueTimes.TryGetValue(run.TimeMs, out var time))
@@ -42,6 +42,12 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
             ? null
             : $"its deadline is {run.DeadlineMs}";
     }
+
+    /// <summary>The next step owes a dismissed time. With only_latest, a dismissal stands for all times.</summary>
+    private static bool MayHaveDismissed(WatchedTask step, long timeMs, Audit audit) =>
+        step.Dismissals.Exists(one => one.AtMs <= audit.AnsweredMs && one.Command.Dismiss is var dismissal
+            && (dismissal.ScheduledMs == timeMs || timeMs <= dismissal.UntilMs
+                || step.DefinitionsIn(one.AtMs, one.AtMs).Exists(static terms => terms.OnlyLatest)));
 
     /// <summary>
     /// A task that has forgotten a time owes it again after a wrong clock, or if its predecessor repeats the time.

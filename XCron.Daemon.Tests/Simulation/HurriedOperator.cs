@@ -16,7 +16,7 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
     private const int MaxRounds = 80;
 
     private static readonly string[] KindsOfTasks =
-        ["tasks_failing", "runs_outstanding", "times_waiting", "backfill_stopped", "runs_retrying"];
+        ["tasks_failing", "runs_outstanding", "runs_unresolved", "times_waiting", "backfill_stopped", "runs_retrying"];
 
     private readonly SimulatedClient _client = new(world);
     private readonly HurriedShop _shop = new(plan, world);

@@ -70,8 +70,8 @@ internal sealed class SoakDebtChecker(WatchedStory story, IReadOnlyCollection<Wa
         foreach (var timeMs in task.Outstanding.Intersect(story.Dismissed))
             _findings.Add($"{task.Task}: {timeMs} is outstanding falsely: it was dismissed");
 
-        CheckDebts(follower, owed.Except(story.Dismissed).Where(timeMs => HasSucceeded(task, timeMs)));
-        foreach (var timeMs in follower.Outstanding.Where(timeMs => !calls.Any(
+        CheckDebts(follower, owed.Where(timeMs => HasSucceeded(task, timeMs) || story.Dismissed.Contains(timeMs)));
+        foreach (var timeMs in follower.Outstanding.Except(story.Dismissed).Where(timeMs => !calls.Any(
             call => call.Task == task.Task && call.ScheduledMs == timeMs && call.IsOk)))
             _findings.Add($"{follower.Task}: {timeMs} is outstanding falsely: its predecessor has not succeeded");
         CheckRuns(task);

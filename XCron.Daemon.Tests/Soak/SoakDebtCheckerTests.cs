@@ -2,7 +2,7 @@ namespace XCron.Daemon.Tests.Soak;
 
 /// <summary>
 /// The checks of debts must be able to fail. In the right history, second 2 has succeeded in both tasks, 4 has failed,
-/// 6 and 8 were missed, and 8 was dismissed.
+/// 6 and 8 were missed, and 8 was dismissed, so that the follower owes it.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class SoakDebtCheckerTests
@@ -22,7 +22,7 @@ internal sealed class SoakDebtCheckerTests
         [4000, 6000],
         HasIncident: true);
 
-    private WatchedSight _next = new("next", [new("2-2", 2000, 2000, "ok", "done", 1)], [], HasIncident: false);
+    private WatchedSight _next = new("next", [new("2-2", 2000, 2000, "ok", "done", 1)], [8000], HasIncident: true);
 
     [Test]
     public void The_right_history_is_accepted() => Assert.That(Judge(), Is.Empty);

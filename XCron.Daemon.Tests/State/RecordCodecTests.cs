@@ -82,6 +82,9 @@ internal sealed class RecordCodecTests
             ledger.Debts[2] = random.Next(3) | (random.Next(4) << 2) | (random.Next(5) << 4);
         }
 
+        // Three numbers make an unresolved time, and the last has its two flags and its work.
+        if (message.UnresolvedTimes is not null)
+            message.UnresolvedTimes = new() { Numbers = { random.NextInt64(), random.Next(), random.Next(5 << 2) } };
         return message;
     }
 

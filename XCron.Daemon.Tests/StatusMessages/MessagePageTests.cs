@@ -119,6 +119,7 @@ internal sealed class MessagePageTests
         Of("outage"), Of("calendar_ending", "2026-12-31", "cn"), Of("queue_paused", name: "bank"),
         Of("times_waiting") with { WaitsFor = Runs[0] }, Of("runs_outstanding") with { Run = Runs[10] },
         Of("tasks_failing") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
+        Of("runs_unresolved") with { Run = Runs[1] }, Of("runs_unresolved") with { Rest = true },
         Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" },
         Of("runs_retrying", name: null) with { Endpoint = "http://shop/orders/*/cancel" },
         Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Sparing = true },

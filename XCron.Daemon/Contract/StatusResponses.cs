@@ -112,7 +112,7 @@ internal sealed record Finding
     [Description("For times_waiting: the run that blocks the others.")]
     public TaskTime? WaitsFor { get; init; }
 
-    [Description("For runs_outstanding, tasks_failing and runs_expired: the run to begin with.")]
+    [Description("For runs_outstanding, runs_unresolved, tasks_failing and runs_expired: the run to begin with.")]
     public TaskTime? Run { get; init; }
 
     [Description("For backfill_stopped: that backfill.")]
@@ -291,6 +291,9 @@ internal static class FindingKinds
 
     /// <summary>For one task: with name, tasks, run, since, and the count of times.</summary>
     public const string RunsOutstanding = "runs_outstanding";
+
+    /// <summary>For one task: with name, tasks, run, since, and the count of times.</summary>
+    public const string RunsUnresolved = "runs_unresolved";
 
     /// <summary>With name, and the count of waiting runs.</summary>
     public const string QueuePaused = "queue_paused";

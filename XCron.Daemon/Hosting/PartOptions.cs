@@ -125,6 +125,7 @@ internal static class PartOptions
         DefaultTimezone = options.DefaultTimezone.Timezone,
         Version = DaemonVersion.Number,
         CompletedRetention = options.Get(Settings.CompletedRetention),
+        FailedRetention = options.Get(Settings.FailedRetention),
         DefaultRetryFor = options.Get(Settings.DefaultRetryFor),
         MaxRequestBytes = options.Get(Settings.MaxRequestBytes),
         MonitorPort = options.Get(Settings.MonitorPort),

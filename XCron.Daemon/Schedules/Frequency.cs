@@ -6,6 +6,7 @@ namespace XCron.Daemon.Schedules;
 /// Says how often a schedule is due at most. It looks only at the expression, so the answer does not depend on the
 /// date, the zone or a calendar. @after and @manual have no due times of their own, and give false.
 /// </summary>
+/// <remarks>The applier asks whether a task is daily, so another answer to that needs a new cluster version.</remarks>
 internal static class Frequency
 {
     private const int HourSeconds = 3600;

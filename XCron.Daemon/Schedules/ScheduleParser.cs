@@ -108,6 +108,14 @@ internal static partial class ScheduleParser
     /// <summary>Returns whether the expression is a valid @manual. Needs no time zone.</summary>
     public static bool IsManual(string expression) => TryTakeMacro(expression, "@manual", out var rest) && rest.IsEmpty;
 
+    /// <summary>Like <see cref="Frequency.IsAtMostDaily"/>. Needs no time zone.</summary>
+    public static bool IsAtMostDaily(string expression)
+    {
+        var rest = expression.AsSpan().Trim(Spaces);
+        TakeZonePrefix(ref rest);
+        return Parse(rest, Zone.Utc, startUnixMs: 0) is Parsed parsed && Frequency.IsAtMostDaily(parsed.Schedule);
+    }
+
     /// <summary>Returns 0 unless the expression is a valid @delay. Needs no time zone.</summary>
     public static long ReadDelayMs(string expression) =>
         TryTakeMacro(expression, "@delay", out var rest) && IntervalParser.Read("@delay", rest, out var delayMs) is null

@@ -273,6 +273,15 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule LaterStepsStayOwed => new(ClusterVersion.V011);
 
+    /// <summary>
+    /// A dismissal ends the failure of its time at once. Before, the task went on failing if the dismissal also ended a
+    /// run, or if a restore found it in a one-time task with several failed runs.
+    /// </summary>
+    public static Rule DismissalsEndFailures => new(ClusterVersion.V011);
+
+    /// <summary>The correction of a clock drops a debt only if the schedule will bring its time again.</summary>
+    public static Rule FormerDebtsStay => new(ClusterVersion.V011);
+
     /// <summary>A step of a backfill waits for the tasks that it needs.</summary>
     public static Rule BackfillsWaitForNeeds => new(ClusterVersion.V011);
 }

@@ -141,6 +141,11 @@ internal static class AlertMessages
             FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),
             FindingKinds.WritesFailing => new("Writes succeed again", "写入已恢复"),
             FindingKinds.QueuePaused => new($"Queue {name} is no longer paused", $"队列 {name} 已不再暂停"),
+            FindingKinds.RunsUnresolved when found.Rest =>
+                new("Status now names all tasks with unresolved runs", "有未解决执行的任务现已全部列在状态中"),
+            FindingKinds.RunsUnresolved when (name ?? found.Tasks?.FirstOrDefault()?.TaskId) is var task => new(
+                $"The unresolved runs of {task} have succeeded, were dismissed, or are older than failed_retention",
+                $"{task} 未解决的执行已成功、已忽略，或已超过 failed_retention"),
             FindingKinds.QueueBacklog => BacklogMessages.TitleOfEnd(found),
             _ when found.IsOfUndoneRuns() => FamilyMessages.TitleOfEnd(found),
             _ => Ended(FindingMessages.Of(found, zone).Title),

@@ -343,6 +343,7 @@ internal static class FindingMessages
             FindingKinds.TasksFailing when (found.Family ?? found.Match) is not null => FamilyMessages.OfFailed(found),
             FindingKinds.TasksFailing or FindingKinds.RunsOutstanding when found.Run is not null => OfTask(found),
             FindingKinds.TasksFailing or FindingKinds.RunsOutstanding when count > 0 => OfCount(found, names),
+            FindingKinds.RunsUnresolved => found.Run is null ? OfFurtherUnresolved(found) : OfTask(found),
             FindingKinds.BackfillStopped => BackfillMessages.Of(found.Backfill!),
             FindingKinds.NeedsBroken => Say(
                     "Tasks do not run, because their needs cannot be met", "有任务因依赖无法满足而不会执行",
@@ -402,7 +403,7 @@ internal static class FindingMessages
         };
     }
 
-    /// <summary>Describes a task by the run to repair first. Outstanding runs are counted in the title.</summary>
+    /// <summary>Describes a task by the run to repair first. The title counts outstanding or unresolved runs.</summary>
     private static Message OfTask(Finding found)
     {
         var label = found.Tasks?.FirstOrDefault() is { Title: { } title } task
@@ -412,10 +413,11 @@ internal static class FindingMessages
         if (found.Kind == FindingKinds.TasksFailing)
             return run;
 
+        Wording what = found.Kind == FindingKinds.RunsUnresolved ? new("unresolved", "未解决") : new("outstanding", "已逾期");
         var count = new Wording(
             $"{InWords.Count(found.Count, "run", "runs")} of {label.English} {(found.Count == 1 ? "is" : "are")} "
-                + "outstanding",
-            $"{label.Chinese} 的 {found.Count} 次执行已逾期");
+                + what.English,
+            $"{label.Chinese} 的 {found.Count} 次执行{what.Chinese}");
         var titleSaysWhy = found.Run!.Cause is RunCauses.Paused or RunCauses.Failed or RunCauses.Retrying
             or RunCauses.Skipped or RunCauses.Cancelled;
         return run with
@@ -443,6 +445,14 @@ internal static class FindingMessages
                 NextActions.Inspect, "The list says why.", "原因见列表。",
                 isFailing ? "xcron list --failing" : "xcron runs --status outstanding");
     }
+
+    private static Message OfFurtherUnresolved(Finding found) => Say(
+            $"{InWords.Count(found.Count, "further run is", "further runs are")} unresolved",
+            $"另有 {found.Count} 次执行未解决",
+            NamesOf(found with { Count = found.Tasks?.Count() ?? 0 }))
+        .Advise(
+            NextActions.Inspect, "Look at what a retry of all would send.", "请先查看全部重试会发送哪些执行。",
+            "xcron retry --type periodic --dry-run");
 
     private static Message OfMissingKeys(string? name) => Say(
             $"Node {name} has no API keys, but other nodes do", $"节点 {name} 没有 API 密钥，而其他节点有",

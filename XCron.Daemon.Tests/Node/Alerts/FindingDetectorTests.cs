@@ -49,6 +49,19 @@ internal sealed class FindingDetectorTests
         return string.Join(' ', told);
     }
 
+    [Test]
+    public async Task Each_further_unresolved_run_is_news()
+    {
+        Start();
+        var problem = new Finding { Kind = FindingKinds.RunsUnresolved, Tasks = [new() { TaskId = "7" }] };
+        var told = new List<long>();
+
+        foreach (var count in (int[])[2, 3, 1, 2])
+            told.Add((await OpenAfterMinutesAsync(problem with { Count = count }))!.Count);
+
+        Assert.That(told, Is.EqualTo([2, 3, 3, 2]));
+    }
+
     [TestCase(null, ExpectedResult = true)]
     [TestCase(FindingKinds.MemberGone, ExpectedResult = false)]
     public async Task<bool> A_further_kind_alerts_unless_its_cause_does(string? cause)

@@ -26,6 +26,9 @@ internal sealed record ApiSettings
     /// <summary>How long a finished task can be queried.</summary>
     public required TimeSpan CompletedRetention { get; init; }
 
+    /// <summary>How long a failed or missed run of a daily task is a problem.</summary>
+    public TimeSpan FailedRetention { get; init; } = TimeSpan.FromDays(14);
+
     /// <summary>The retry.for of new one-time tasks without retry. Zero for none.</summary>
     public TimeSpan DefaultRetryFor { get; init; }
 

@@ -121,7 +121,10 @@ internal static class DismissCommand
         {
             [{ Missed: 0 } only] => only.ScheduledTime,
             [] => (task.OpenFailure ?? (task.State == TaskWords.Expired ? task.LastRun : null))?.ScheduledTime
-                ?? throw new CommandException(ExitCode.Failed, $"{task.Label} has no outstanding run and no failure"),
+                ?? throw new CommandException(ExitCode.Failed, $"{task.Label} has no outstanding run and no failure")
+                {
+                    Details = task.LastRun is null ? [] : ["For a skipped run, use --at or --until."],
+                },
             _ => throw new CommandException(
                 ExitCode.Usage,
                 $"{task.Label} has {Math.Max(task.Outstanding, runs.Count)} {status} runs; use --at or --until")

@@ -70,7 +70,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         if (losses.Count > 0 && task.Followers is not null && followers is null)
         {
             // The followers were left alone, so advise --chain if they still owe the time. With in_order they do.
-            // Without it, only a step that another task needs does, and then the node has sent a warning.
+            // Without it, the steps of a watched chain do, and then the node has sent a warning.
             var advice = task.IsInOrder || response.Warnings?.Any() == true
                 ? $"To dismiss them too: xcron dismiss {task.Label} {Option} --chain"
                 : null;

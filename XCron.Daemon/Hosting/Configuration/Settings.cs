@@ -91,7 +91,8 @@ internal static class Settings
     public static readonly TypedKey<TimeSpan> FailedRetention = Add(
         "failed_retention", TimeSpan.FromDays(14), ValueKinds.Retention(maxDays: 365),
         "How long a failed one-time task stays if nobody retries or dismisses it. After completed_retention, "
-        + "it is removed as soon as its name, its queue or its memory is needed.");
+        + "it is removed as soon as its name, its queue or its memory is needed. Also how long a failed or missed "
+        + "run of a daily or rarer task is a problem.");
 
     public static readonly TypedKey<TimeSpan> MisfireThreshold = Add(
         "misfire_threshold", TimeSpan.FromMinutes(1), ValueKinds.Seconds(1, 86_400),

@@ -146,7 +146,11 @@ internal sealed class FindingDetector(
         var lowest = Math.Min(_lowestCounts[incident.Opened], Math.Min(reported.Count, activeCount));
         _lowestCounts[incident.Opened] = lowest;
         var wasSuspended = found.ActiveCount is not null && lowest == 0;
-        return wasSuspended || Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(reported, found);
+
+        // Each of these runs is the work of a whole day.
+        var hasFurtherDay = found.Kind == FindingKinds.RunsUnresolved && found.Count > lowest;
+        return wasSuspended || hasFurtherDay || Findings.IsMuchWorse(found.Count, lowest)
+            || HasTurnedInto(reported, found);
     }
 
     private IEnumerable<Reading> EndSharesWithoutAddress(Incident[] incidents)

@@ -20,7 +20,7 @@ internal sealed class FiringOptions
     /// <summary>When to remove a task that finishes at this time.</summary>
     public long ExpireAtMs(long endMs) => endMs + (long)CompletedRetention.TotalMilliseconds;
 
-    /// <summary>How long a failed one-time task stays that nobody retries or dismisses.</summary>
+    /// <summary>How long a failed one-time task or an unresolved time stays if nobody repairs it.</summary>
     public TimeSpan FailedRetention { get; init; } = TimeSpan.FromDays(14);
 
     /// <summary>When to remove a one-time task that has failed at this time.</summary>

@@ -97,7 +97,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     public TaskTime Of(TaskRecord task, TimeAccount time)
     {
         // CauseOf needs a debt. If the ledger does not list the time, a stand-in gets the status of its last result.
-        var debt = time.Debt ?? new Debt(time.ScheduledMs, 0) { Status = time.Result?.Status };
+        var status = time.Result?.Status ?? time.Unresolved?.Status;
+        var debt = time.Debt ?? new Debt(time.ScheduledMs, 0) { Status = status };
         return Of(task, time, tasks.Order.CauseOf(task, debt));
     }
 

@@ -53,6 +53,7 @@ internal static class StoredFindings
             FindingKinds.TimesWaiting => $"{found.Kind} {found.WaitsFor!.TaskId} {found.WaitsFor.Name}",
             FindingKinds.LinkBroken => $"{found.Kind} {found.Name} {found.Peer}",
             FindingKinds.RunsExpired => $"{found.Kind} {found.FamilyKey}",
+            FindingKinds.RunsUnresolved when !found.Rest => $"{found.Kind} {found.Tasks!.First().TaskId}",
             FindingKinds.WritesRefused or FindingKinds.WritesFailing or FindingKinds.RestoreUnfinished
                 or FindingKinds.AheadOfClock => found.Kind,
             _ => $"{found.Kind} {found.Name}",

@@ -45,6 +45,8 @@ internal sealed class Succession
         Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs, ClusterVersion version)
     {
         _version = version;
+        var stored = replaced;
+        TaskRecord[] steps = [.. chain];
 
         // A retry by the restored task would have another run id, so each run that has begun ends with its last
         // attempt.
@@ -59,11 +61,13 @@ internal sealed class Succession
             }
         }
 
+        if (version.Has(Rule.UnresolvedTimes))
+            replaced = UnresolvedRules.Carry(stored, replaced, first: steps[^1]);
         _replacedAccount = new TaskAccount(DebtRules.Carry(replaced, _version), failureLog);
         _replacedTimes = [.. _replacedAccount.Times.Select(_replacedAccount.At)];
         _dueTimesOf = dueTimesOf;
         _nowMs = nowMs;
-        _replacedSettled = SettledRules.Of(replaced, chain);
+        _replacedSettled = SettledRules.Of(replaced, steps);
     }
 
     /// <summary>The times for which the replaced task remembers a run that has ended, oldest first.</summary>
@@ -117,6 +121,7 @@ internal sealed class Succession
         foreach (var body in Replaced.OwnBodies?.All ?? [])
             restored = restored with { OwnBodies = OwnBodies.Add(restored.OwnBodies, body, restored.Runs) };
         restored = TakeRuns(restored, times);
+        restored = TakeUnresolved(restored, times);
 
         var maxRuns = restored.Definition.Terms.MaxRuns;
         if (maxRuns == 0 || restored.CountedRuns < maxRuns)
@@ -394,6 +399,21 @@ internal sealed class Succession
                 return true;
             return HasRun(time) && (backupLedger.Owes(time.ScheduledMs) || IsDue(due, time.ScheduledMs));
         }
+    }
+
+    /// <summary>
+    /// The replaced task has the newer facts. A time that it has settled is no longer unresolved, and its own
+    /// unresolved times are passed on.
+    /// </summary>
+    private static TaskRecord TakeUnresolved(TaskRecord restored, List<TimeAccount> times)
+    {
+        var left = restored.Unresolved?.Without(own => times.Exists(time => time.ScheduledMs == own.ScheduledMs
+            && (time.Standing == Standing.Succeeded || time.Unresolved is not null)));
+        foreach (var time in times.Where(static time => time.Standing == Standing.Dismissed))
+            left = left?.Dismiss(time.ScheduledMs, time.ScheduledMs);
+
+        var passedOn = times.Select(static time => time.Unresolved).OfType<UnresolvedTime>();
+        return UnresolvedRules.Add(restored with { Unresolved = left }, passedOn);
     }
 
     /// <summary>

@@ -5,8 +5,9 @@ namespace XCron.Daemon.State.Accounts;
 
 /// <summary>
 /// Answers "what is the state of Monday's run?" for the rules, the API and alerts. It joins what the task's record has
-/// (history, open runs, kept failures, ledger and settled times) with the cluster's log of failures. Start reading at
-/// <see cref="At"/>. A run is "only listed" if the log of failures has it and the record does not. Not thread-safe.
+/// (history, open runs, kept failures, ledger, settled and unresolved times) with the cluster's log of failures. Start
+/// reading at <see cref="At"/>. A run is "only listed" if the log of failures has it and the record does not. Not
+/// thread-safe.
 /// </summary>
 /// <remarks>
 /// The version matters only for one-time tasks. For them, the applier must pass the cluster's version.
@@ -32,6 +33,7 @@ internal sealed class TaskAccount(
     public IEnumerable<long> Times => Runs.Select(static run => run.ScheduledMs)
         .Concat(Skips.SelectMany(static skip => (long[])[skip.ScheduledMs, skip.LastScheduledMs]))
         .Concat(Debts.Select(static debt => debt.ScheduledMs))
+        .Concat((Task.Unresolved?.All ?? []).Select(static time => time.ScheduledMs))
         .Concat(listed.Between(Task.Id, 0, long.MaxValue).Select(static run => run.ScheduledMs))
         .Append(Task.QueuedDueMs).Where(static timeMs => timeMs != 0).Distinct().Order();
 
@@ -121,7 +123,8 @@ internal sealed class TaskAccount(
         var skip = latest is null ? Skips.Find(row => row.Touches(timeMs, timeMs)) : null;
         var ownBody = Task.OwnBodies?.Find(timeMs);
         var hasOwnBody = latest?.HasOwnBody ?? skip?.HasOwnBody ?? (ownBody is not null && ledgerEntry is null);
-        var workBesideRuns = ledgerEntry?.Work ?? skip?.Work ?? Work.None;
+        var unresolved = hasOwnBody ? null : Task.Unresolved?.Find(timeMs);
+        var workBesideRuns = ledgerEntry?.Work ?? unresolved?.Work ?? skip?.Work ?? Work.None;
         return new TimeAccount(latest?.ScheduledMs ?? timeMs)
         {
             HasOwnBody = hasOwnBody,
@@ -130,8 +133,10 @@ internal sealed class TaskAccount(
             Latest = latest,
             Skip = skip,
             Debt = ledgerEntry is { State: not DebtState.Dismissed } ? ledgerEntry : null,
+            Unresolved = unresolved,
             Work = runs.Select(static run => run.Work).Append(workBesideRuns).Max(),
-            HasFailed = ledgerEntry?.Status == RunStatus.Failed || runs.Exists(static run => run.HasFailed),
+            HasFailed = ledgerEntry?.Status == RunStatus.Failed || unresolved is { HasFailed: true }
+                || runs.Exists(static run => run.HasFailed),
         };
     }
 
@@ -216,8 +221,8 @@ internal sealed class TaskAccount(
         // The ledger only counts its oldest debts, so it does not notice when one of these times succeeds.
         { Result: null } when Task.Ledger?.IsAmongOlder(time.ScheduledMs) == true => Standing.Unknown,
         { Debt: null } when !IsOwedWithoutDebt(time) => Standing.NotOwed,
-        { Debt: null, Result: null } => Standing.Unknown,
-        _ => (time.Latest?.Ended?.Status ?? time.Debt?.Status) switch
+        { Debt: null, Unresolved: null, Result: null } => Standing.Unknown,
+        _ => (time.Latest?.Ended?.Status ?? time.Debt?.Status ?? time.Unresolved?.Status) switch
         {
             RunStatus.Failed => Standing.Failed,
             RunStatus.Cancelled => Standing.Cancelled,
@@ -260,6 +265,8 @@ internal sealed class TaskAccount(
     {
         if (time.Latest is { } latest)
             return latest.Marks.HasFlag(RunMarks.Dismissed);
+        if (time.Unresolved is { IsDismissed: true })
+            return true;
         if (Task.Ledger?.Dismisses(time.ScheduledMs) == true || Task.Settled?.IsDismissed(time.ScheduledMs) == true)
             return true;
         if (time.Skip is not { IsDismissed: true } skip)
@@ -276,6 +283,9 @@ internal sealed class TaskAccount(
     /// <summary>Whether a time needs a success although the ledger does not list it.</summary>
     private bool IsOwedWithoutDebt(TimeAccount time)
     {
+        if (time.Unresolved is not null)
+            return true;
+
         // In a follower, a skip without a run number only says that the predecessor has had no run.
         if (Task.IsFollower && time.Skip is { Sequence: 0 })
             return false;

@@ -19,6 +19,9 @@ internal sealed record TimeAccount(long ScheduledMs)
     /// <summary>The debt with its deadline, if the ledger lists this time as owed.</summary>
     public Debt? Debt { get; init; }
 
+    /// <summary>The entry of this time among the task's <see cref="UnresolvedTimes"/>, also if dismissed.</summary>
+    public UnresolvedTime? Unresolved { get; init; }
+
     /// <summary>What the service may have done in all attempts that have ended.</summary>
     public Work Work { get; init; }
 

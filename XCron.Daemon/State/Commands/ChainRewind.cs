@@ -54,6 +54,7 @@ internal static class ChainRewind
             KeptFailure = task.KeptFailure?.ScheduledMs > nowMs ? null : task.KeptFailure,
             ForgottenMs = Math.Min(task.ForgottenMs, nowMs),
             Settled = SettledRules.Rewind(task.Settled, nowMs),
+            Unresolved = task.Unresolved?.Without(time => time.ScheduledMs > nowMs),
             RunCount = Math.Max(0, task.RunCount - earlyRunCount),
             FailCount = Math.Max(0, task.FailCount - early.Count(static row => row.IsFailure)),
             Ledger = task.Ledger is { } ledger ? Forget(ledger, nowMs) : null,

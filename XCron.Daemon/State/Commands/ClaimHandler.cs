@@ -111,7 +111,8 @@ internal static class ClaimHandler
     }
 
     /// <summary>
-    /// Updates what depends on the progress of the schedule: earlier runs, the calendar plan and the debts.
+    /// Updates what depends on the progress of the schedule: earlier runs, the calendar plan, and the unresolved times
+    /// or the debts.
     /// </summary>
     private static TaskRecord FollowSchedule(
         TaskRecord before, TaskRecord after, ClaimRun claim, long nowMs, ClusterVersion version)
@@ -122,6 +123,9 @@ internal static class ClaimHandler
             after = RunEnding.Overtake(after, claim.ScheduledMs, version);
         if (claim.Plan is not null && before.Plan is not null)
             after = after with { Plan = claim.Plan };
+        if (claim.ExpiredUntilMs != 0)
+            after = UnresolvedRules.Expire(after, claim.ExpiredUntilMs);
+        after = UnresolvedRules.AddMissed(after, claim.UnresolvedMs, nowMs);
         return before.IsWatched ? UpdateDebts(before, after, claim, nowMs, version) : after;
     }
 

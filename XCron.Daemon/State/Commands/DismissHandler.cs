@@ -41,10 +41,16 @@ internal static class DismissHandler
             return new ApplyResult(ResultCode.NotWatched);
         if (hasChanged)
         {
-            after = Store(tables, record, after, command);
+            // When a run ends, the task keeps the open failure that it had before the change. So if the dismissal may
+            // end both, it is stored first.
+            var endsFailureFirst =
+                record is { Runs.IsEmpty: false, HasFailed: true } && tables.Version.Has(Rule.DismissalsEndFailures);
+            if (endsFailureFirst)
+                after = tables.Change(record, after with { Revision = record.Revision + 1 });
+            after = Store(tables, endsFailureFirst ? after : record, after, command);
 
             // A follower passes on only the debts that it had before this command named any.
-            PassToFollowers(tables, record.IsFollower ? record : before, after, command.NowMs);
+            PassToFollowers(tables, record.IsFollower ? record : before, after, command);
 
             // Coming lists the future times that an until dismisses. Followers cannot compute these times.
             if (command.Coming is not null)
@@ -197,11 +203,11 @@ internal static class DismissHandler
     {
         if (time.Standing == Standing.Succeeded)
             return false;
-        if (task.IsWatched || time.Latest is not null)
+        if (task.IsWatched || time.Latest is not null || time.Unresolved is not null)
             return true;
 
-        // One row of the history can stand for several skipped times. Without a ledger, only the whole row can be
-        // dismissed.
+        // One row of the history can stand for several skipped times. If the task does not list them one by one,
+        // only the whole row can be dismissed.
         return time.Skip is { } skip && firstMs <= skip.ScheduledMs && skip.LastScheduledMs <= lastMs;
     }
 
@@ -250,24 +256,31 @@ internal static class DismissHandler
         return tables.Change(record, after with { Revision = record.Revision + 1 });
     }
 
-    /// <summary>Reports each ended debt to the followers, if the task has in_order or some task has needs.</summary>
-    private static void PassToFollowers(StateTables tables, TaskRecord before, TaskRecord after, long nowMs)
+    /// <summary>Reports each ended debt to the followers.</summary>
+    private static void PassToFollowers(StateTables tables, TaskRecord before, TaskRecord after, DismissRun command)
     {
         if (after.Followers.IsEmpty)
             return;
-        if (!after.Ordering.WaitsForEarlierTimes && tables.Needs.IsEmpty)
+        var doAllFollowersOwe = tables.Version.Has(Rule.LaterStepsStayOwed);
+        if (!doAllFollowersOwe && !after.Ordering.WaitsForEarlierTimes && tables.Needs.IsEmpty)
             return;
 
+        // If the followers start now, they get their debt with the run, and so have their whole done_within.
+        var startedMs = doAllFollowersOwe && command.RunsFollowers
+            && !Backfills.HasYetToDo(after, command.ScheduledMs, tables)
+            && tables.AccountOf(after).At(command.ScheduledMs).Standing == Standing.Dismissed
+                ? command.ScheduledMs
+                : 0;
         foreach (var timeMs in new RecordAccount(before).Debts.Select(static debt => debt.ScheduledMs))
         {
             var hasEnded = before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs);
-            if (!hasEnded)
+            if (!hasEnded || timeMs == startedMs)
                 continue;
 
             // With in_order, a time that is still to come is reported later, when the schedule skips it.
             var isReportedLater = after.Ordering.DismissalStopsSending && after.IsStillDue(timeMs);
             if (!isReportedLater)
-                tables.Chains.TimeDismissed(after.Id, timeMs, nowMs);
+                tables.Chains.TimeDismissed(after.Id, timeMs, command.NowMs);
         }
     }
 

@@ -182,13 +182,17 @@ internal static class RestoredFailures
             task = task with { Ledger = DebtRules.Dismiss(ledger, timeMs, Math.Max(timeMs, ledger.ChangedMs)) };
         if (tables.Version.Has(Rule.RestoresEndRuns))
             task = SettledRules.Dismiss(TaskAccount.WithoutFailureLog(task), timeMs, timeMs);
-        return Carry(tables, MarkRules.Dismiss(task, timeMs, timeMs));
+
+        // All runs of a one-time task do the same work, so all of them are dismissed.
+        var dismissesAll = task.Definition.Type == TaskType.OneShot && tables.Version.Has(Rule.DismissalsEndFailures);
+        task = dismissesAll ? MarkRules.Dismiss(task, 0, long.MaxValue) : MarkRules.Dismiss(task, timeMs, timeMs);
+        return Carry(tables, task);
     }
 
     /// <summary>
     /// Carries the end of a run into the rest of the record. Before 0.8, only the ledger was updated.
     /// </summary>
     private static TaskRecord Carry(StateTables tables, TaskRecord task) => tables.Version.Has(Rule.RestoresEndRuns)
-        ? RecordChange.Of(task, task, tables.Version, tables.Failures).After
+        ? RecordChange.Of(task, task, tables.Version, tables.Failures, tables.Order).After
         : DebtRules.Carry(task, tables.Version);
 }

@@ -107,6 +107,8 @@ internal static class RestoredTask
             return ofBodies;
         if (task.SettledTimes is not null && SettledTimes.Refusal(task.SettledTimes) is { } ofSettledTimes)
             return ofSettledTimes;
+        if (task.UnresolvedTimes is not null && !version.Has(Rule.UnresolvedTimes))
+            return $"unresolved_times needs the cluster version {Rule.UnresolvedTimes.Since.Name()}";
         if (task.Backfill is not null && BackfillState.Refusal(task.Backfill) is { } ofBackfill)
             return ofBackfill;
         return task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task), version);

@@ -130,7 +130,7 @@ internal static class RunTaskHandler
         var time = account.At(timeMs);
         if (time.ScheduledMs != timeMs)
             return RunMarks.None;
-        var hasPast = time.Result is not null || time.Debt is not null
+        var hasPast = time.Result is not null || time.Debt is not null || time.Unresolved is not null
             || account.Task.Settled?.IsDismissed(timeMs) == true;
         if (!hasPast)
             return RunMarks.None;

@@ -155,6 +155,7 @@ internal static class PauseHandler
         {
             after = RunEnding.Overtake(DebtRules.AddDebts(after, command.Owed), record.NextDueMs, version);
             after = RunEnding.Miss(after, times, SkipReason.Pause, command.NowMs, node: 0);
+            after = UnresolvedRules.AddMissed(after, command.UnresolvedMs, command.NowMs);
         }
 
         after = after with

@@ -199,7 +199,8 @@ internal static class UpdateTaskHandler
         // CorrectedMs is the right time after a clock was ahead, or 0.
         if (command.CorrectedMs != 0)
         {
-            foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(before.Id)!, tables.Find, command.CorrectedMs))
+            var first = tables.Find(before.Id)!;
+            foreach (var (ahead, right) in ClockRules.Rewind(first, tables.Find, command.CorrectedMs, command.FormerMs))
                 tables.Change(ahead, right);
         }
 

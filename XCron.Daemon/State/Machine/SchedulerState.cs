@@ -82,6 +82,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public TimeIndex Backfilling => _tables.Backfilling;
 
+    public TimeIndex Unresolved => _tables.Unresolved;
+
     public TimeIndex PauseEnds => _tables.PauseEnds;
 
     public SharedPauses Pauses => _tables.Pauses;

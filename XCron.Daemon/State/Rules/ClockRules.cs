@@ -22,8 +22,12 @@ internal static class ClockRules
     /// <param name="first">The first task of the chain. Its next due time is already corrected.</param>
     /// <param name="find">Finds a follower by its id.</param>
     /// <param name="nowMs">The time by the corrected clock.</param>
+    /// <param name="formerTimes">
+    /// Debts that stay, because the schedule has changed and will not name them again. If this clock is the wrong one,
+    /// they are really owed.
+    /// </param>
     public static IEnumerable<(TaskRecord Before, TaskRecord After)> Rewind(
-        TaskRecord first, Func<TaskId, TaskRecord?> find, long nowMs)
+        TaskRecord first, Func<TaskId, TaskRecord?> find, long nowMs, ICollection<long> formerTimes)
     {
         // The schedule goes on at its next due time, and will not name earlier times again. So their debts stay, even
         // if they seem to be in the future: this clock may be the wrong one.
@@ -36,7 +40,7 @@ internal static class ClockRules
             foreach (var id in task.Followers)
                 chain.Enqueue(find(id));
 
-            if (RewindTask(task, ledger, passedMs, nowMs) is { } corrected)
+            if (RewindTask(task, ledger, passedMs, nowMs, formerTimes) is { } corrected)
                 yield return (task, corrected);
         }
     }
@@ -74,9 +78,11 @@ internal static class ClockRules
     /// <summary>
     /// Removes what the ledger says about times after <paramref name="passedMs"/>. Null if nothing changes.
     /// </summary>
-    private static TaskRecord? RewindTask(TaskRecord task, Ledger ledger, long passedMs, long nowMs)
+    private static TaskRecord? RewindTask(
+        TaskRecord task, Ledger ledger, long passedMs, long nowMs, ICollection<long> formerTimes)
     {
-        var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && CanBeNamedAgain(task, debt));
+        var debts = ledger.Debts.RemoveAll(debt =>
+            debt.ScheduledMs > passedMs && CanBeNamedAgain(task, debt) && !formerTimes.Contains(debt.ScheduledMs));
         var runs = task.Ordering.HasEndlessRetries ? task.Runs.Map(run => RewindRun(task, run, nowMs)) : task.Runs;
         if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
             return null;

@@ -21,6 +21,7 @@ internal static class MarkRules
                 : run),
             History = task.History?.Map(run => IsMeant(run) ? Dismiss(run) : run),
             OwnBodies = task.OwnBodies?.MapFailures(run => IsMeant(run) ? null : run), // Null ends the failure.
+            Unresolved = task.Unresolved?.Dismiss(firstMs, lastMs),
             Backfill = task.Backfill is { StoppedRun: { } stopped } && IsMeant(stopped)
                 ? task.Backfill with { StoppedRun = Dismiss(stopped) }
                 : task.Backfill,

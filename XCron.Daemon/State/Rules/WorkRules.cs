@@ -30,7 +30,8 @@ internal static class WorkRules
         if (!mayReuseForgottenId)
             return run;
 
-        var earlierWork = account.Task.Ledger?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
+        var earlierWork = account.Task.Ledger?.Find(run.ScheduledMs)?.Work
+            ?? account.Task.Unresolved?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
         return run with { Work = (Work)Math.Max((int)run.Work, (int)earlierWork) };
     }
 

@@ -75,6 +75,8 @@ internal static class RecordCodec
         if (record.Settled is { } settled)
             fields.PresentBytes(TaskRecordMessage.SettledTimesFieldNumber, settled.Bytes);
         fields.Text(TaskRecordMessage.FormerNameFieldNumber, record.FormerName);
+        if (record.Unresolved is { } unresolved)
+            fields.PresentBytes(TaskRecordMessage.UnresolvedTimesFieldNumber, unresolved.Encode());
         fields.End(start);
         return fields.Length;
     }
@@ -152,6 +154,9 @@ internal static class RecordCodec
                 ? new SettledTimes(fields.Bytes(TaskRecordMessage.SettledTimesFieldNumber).ToArray())
                 : null,
             FormerName = fields.Text(TaskRecordMessage.FormerNameFieldNumber),
+            Unresolved = fields.Has(TaskRecordMessage.UnresolvedTimesFieldNumber)
+                ? UnresolvedTimes.Read(fields.Bytes(TaskRecordMessage.UnresolvedTimesFieldNumber))
+                : null,
         };
         fields.RequireEnd("a task");
         return record;

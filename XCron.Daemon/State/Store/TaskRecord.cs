@@ -138,6 +138,13 @@ internal sealed record TaskRecord
         init => _rare = ReferenceEquals(value, Settled) ? _rare : (Rare with { Settled = value }).OrNull;
     }
 
+    /// <summary>The times that have failed or were missed, if the task is due daily or more rarely. Or null.</summary>
+    public UnresolvedTimes? Unresolved
+    {
+        get => _rare?.Unresolved;
+        init => _rare = ReferenceEquals(value, Unresolved) ? _rare : (Rare with { Unresolved = value }).OrNull;
+    }
+
     /// <summary>What it was called before an apply renamed it, or empty.</summary>
     public string FormerName
     {
@@ -243,6 +250,7 @@ internal sealed record TaskRecord
         Runs.IsEmpty: true, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
         ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null, KeptUntilMs: 0, Settled: null, FormerName: "",
+        Unresolved: null,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -471,6 +479,8 @@ internal sealed record TaskRecord
             bytes += ObjectBytes + (2 * Backfill.ToMessage().CalculateSize());
         if (Settled is not null)
             bytes += ObjectBytes + Settled.Bytes.Length;
+        if (Unresolved is not null)
+            bytes += ObjectBytes + (Unresolved.All.Length * Unsafe.SizeOf<UnresolvedTime>());
         if (Pause is not null)
             bytes += ObjectBytes + (sizeof(char) * Pause.CalculateSize());
 
@@ -512,9 +522,9 @@ internal sealed record TaskRecord
     /// <summary>The fields that most tasks do not have. A record without any of them has no such object.</summary>
     private sealed record RareFields(
         PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill, long KeptUntilMs,
-        SettledTimes? Settled, string FormerName)
+        SettledTimes? Settled, string FormerName, UnresolvedTimes? Unresolved)
     {
-        public static readonly RareFields None = new(null, null, null, null, 0, null, "");
+        public static readonly RareFields None = new(null, null, null, null, 0, null, "", null);
 
         internal RareFields? OrNull => this == None ? null : this;
     }

@@ -104,9 +104,8 @@ internal sealed class Chains(StateTables tables)
     public void RunEnded(EndedRun ended) => _ended.Enqueue(ended);
 
     /// <summary>
-    /// A due time was settled without a success. The followers that other tasks wait for now owe this time. For
-    /// example, a person books Monday by hand and dismisses it. The follower that reconciles the bookings still has to
-    /// do Monday.
+    /// A due time was settled without a success. The watched followers now owe this time. For example, a person books
+    /// Monday by hand and dismisses it. The follower that reconciles the bookings still has to do Monday.
     /// </summary>
     public void TimeDismissed(TaskId task, long timeMs, long nowMs)
     {
@@ -265,7 +264,12 @@ internal sealed class Chains(StateTables tables)
             return;
 
         tables.ChangeFollower(follower, changed);
-        if (ended.HasPaidDebt && changed.Skips(run.ScheduledMs))
+
+        // The follower has dismissed this time in advance, so it is the next steps that owe it.
+        var isDismissed = tables.Version.Has(Rule.LaterStepsStayOwed)
+            ? changed.Ledger?.Dismisses(run.ScheduledMs) == true
+            : changed.Skips(run.ScheduledMs);
+        if (ended.HasPaidDebt && isDismissed)
             NoteDismissed(follower.Id, run.ScheduledMs, run.EndMs);
     }
 

@@ -55,6 +55,9 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The paused tasks that xcron resumes by itself, sorted by when their pause ends.</summary>
     TimeIndex PauseEnds { get; }
 
+    /// <summary>The tasks that have unresolved times, sorted by when the latest was noticed.</summary>
+    TimeIndex Unresolved { get; }
+
     SharedPauses Pauses { get; }
 
     RestorePauses RestorePauses { get; }

@@ -149,10 +149,11 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// <summary>Whether the task is watched, and another task names it in needs.</summary>
     public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));
 
-    /// <summary>Whether a follower owes the times that its predecessor dismisses, because others wait for it.</summary>
+    /// <summary>Whether a follower owes the times that its predecessor dismisses.</summary>
     public bool OwesDismissed(TaskRecord follower) =>
         follower.IsWatched
-            && (follower.IsInOrder || WithFollowers(follower, static step => step.IsWatched).Any(IsNeeded));
+            && (state.Version.Has(Rule.LaterStepsStayOwed) || follower.IsInOrder
+                || WithFollowers(follower, static step => step.IsWatched).Any(IsNeeded));
 
     /// <summary>The first step of the task's chain.</summary>
     public TaskRecord FirstOf(TaskRecord task) => OpenUpTo(task)[0];

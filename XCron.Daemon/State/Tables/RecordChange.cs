@@ -18,10 +18,11 @@ internal readonly record struct RecordChange(
     TaskRecord After, ImmutableArray<FinishedRun> Ended, Ledger? Owed, FinishedRun? Corrected)
 {
     /// <summary>
-    /// Runs six passes, whose order matters. Each Carry method compares the record before and after the rule, and
+    /// Runs seven passes, whose order matters. Each Carry method compares the record before and after the rule, and
     /// updates one part. Pass 2 can also mark runs in the log of failures.
     /// </summary>
-    public static RecordChange Of(TaskRecord before, TaskRecord after, ClusterVersion version, FailureLog failures)
+    public static RecordChange Of(
+        TaskRecord before, TaskRecord after, ClusterVersion version, FailureLog failures, Order order)
     {
         // 1. The open failure is the failed run that makes the task count as failing. This pass considers only runs
         // that have ended, so pass 3 may replace its result. It also clears two fields that no longer apply.
@@ -61,6 +62,11 @@ internal readonly record struct RecordChange(
         // 6. The debts. The other passes need the ledger as it was, and so do the followers.
         var owed = after.Ledger;
         after = DebtRules.Carry(after, version);
+
+        // 7. The unresolved times of a task without debts. This depends on no other pass.
+        if (UnresolvedRules.MayChange(after) && version.Has(Rule.UnresolvedTimes))
+            after = UnresolvedRules.Carry(before, after, order.FirstOf(after));
+
         var stored = after.JustEnded.IsEmpty ? after : AsStored(after, version);
         return new(stored, after.JustEnded, owed, after.JustCorrected);
     }

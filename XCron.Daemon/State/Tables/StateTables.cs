@@ -62,6 +62,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public TimeIndex PauseEnds { get; } = TimeIndex.ByPauseEnd();
 
+    public TimeIndex Unresolved { get; } = TimeIndex.ByUnresolved();
+
     public SharedPauses Pauses { get; } = new();
 
     public RestorePauses RestorePauses { get; } = new();
@@ -279,6 +281,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Pauses.TaskChanged(before, after);
         RestorePauses.TaskChanged(before, after);
         Backfilling.TaskChanged(before, after);
+        Unresolved.TaskChanged(before, after);
         _openSteps.TaskChanged(before, after);
     }
 
@@ -292,7 +295,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// </summary>
     private TaskRecord Store(TaskRecord before, TaskRecord changed)
     {
-        var change = RecordChange.Of(before, WithSettled(changed, before), Version, Failures);
+        var change = RecordChange.Of(before, WithSettled(changed, before), Version, Failures, Order);
         var after = change.After;
         var ended = change.Ended;
 

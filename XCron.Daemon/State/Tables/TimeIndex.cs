@@ -21,6 +21,16 @@ internal sealed class TimeIndex(Func<TaskRecord, long> timeOf)
     public static TimeIndex ByBackfillStart() =>
         new(static task => task.Backfill?.Active is { } backfill ? Math.Max(EarliestMs, backfill.BeganMs) : NotIndexed);
 
+    /// <summary>The tasks with unresolved times, by when the latest was noticed.</summary>
+    public static TimeIndex ByUnresolved() => new(static task => task.Unresolved?.LastNoticedMs ?? NotIndexed);
+
+    /// <summary>The tasks with a time after this one, the latest first.</summary>
+    public TaskId[] After(long afterMs)
+    {
+        lock (_lock)
+            return [.. _tasks.Reverse().TakeWhile(entry => entry.TimeMs > afterMs).Select(static entry => entry.Task)];
+    }
+
     /// <summary>The first tasks with a time up to this one, the earliest first.</summary>
     public TaskId[] Until(long untilMs, int maxTasks)
     {

@@ -154,18 +154,18 @@ internal static class RunWarnings
         step);
 
     public static readonly Wording StepOfOtherTeam = new(
-        "A later step belongs to another team, so it is not dismissed. It still has to do these times, and other "
-        + "runs wait for it. Ask its owner to retry or dismiss them.",
-        "有一个后续步骤属于其他团队，没有被忽略。它仍须完成这些执行，其他执行也在等它。请联系其负责人重试或忽略。");
+        "A later step belongs to another team, so it is not dismissed. It still has to do these times. Ask its "
+        + "owner to retry or dismiss them.",
+        "有一个后续步骤属于其他团队，没有被忽略。它仍须完成这些执行。请联系其负责人重试或忽略。");
 
     public static readonly Wording NothingDismissed = new(
         "Nothing was dismissed: this run has succeeded or was already dismissed, or the task has no run at this time.",
         "没有忽略任何执行：这次执行已成功或已忽略，或任务在这个时间没有执行。");
 
     public static Wording NextStepOwes(object? steps) => new(
-        "The next step must still do each dismissed run, and others wait for it: {0}. To start it or to dismiss it "
-        + "there too, repeat the call with followers.",
-        "下一步仍须完成每次被忽略的执行，其他执行也在等它：{0}。请再操作一次，选择启动或一并忽略后续任务。",
+        "The next step must still do each dismissed run: {0}. To start it or to dismiss it there too, "
+        + "repeat the call with followers.",
+        "下一步仍须完成每次被忽略的执行：{0}。请再操作一次，选择启动或一并忽略后续任务。",
         steps);
 
     public static Wording OnlyCounted(object? until) => new(

@@ -28,7 +28,7 @@ const MostPeriodic = 1000;
 const MostRuns = 10_000;
 const NamesShown = 6;
 const GroupsShown = 100;
-const NeedRepairs = ['times_waiting', 'tasks_failing', 'runs_outstanding', 'runs_expired'];
+const NeedRepairs = ['times_waiting', 'tasks_failing', 'runs_outstanding', 'runs_unresolved', 'runs_expired'];
 
 /** Milliseconds. A retry takes a run out of the list, which only reading all pages shows. */
 const ReadAllAfter = 30_000;

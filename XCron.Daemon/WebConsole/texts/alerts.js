@@ -16,6 +16,7 @@ const english = {
   kinds: {
     task_failing: 'is failing',
     runs_outstanding: 'has outstanding runs',
+    runs_unresolved: 'has unresolved runs',
     more_failing: 'More tasks are failing',
     runs_late: 'starts runs late',
     runs_retrying: 'has runs that are retrying',
@@ -52,6 +53,7 @@ const chinese = {
   kinds: {
     task_failing: '执行失败',
     runs_outstanding: '已逾期',
+    runs_unresolved: '有未解决的执行',
     more_failing: '还有其他任务失败',
     runs_late: '执行迟到',
     runs_retrying: '有执行在重试中',

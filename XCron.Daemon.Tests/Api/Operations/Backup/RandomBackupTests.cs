@@ -46,6 +46,7 @@ internal sealed class RandomBackupTests
                     NextDueMs = 1_900_022_400_000,
                     TakenTimes = { new TimeRange { FirstMs = 1000, LastMs = 2000 } },
                     FormerName = "old",
+                    UnresolvedTimes = new() { Numbers = { 7000, 500, 0b1111, 1000, 0, 0 } },
                     SettledTimes = new()
                     {
                         Done = { new EvenTimes { FirstMs = 3000, StepMs = 1000, More = 2 } },

@@ -174,6 +174,9 @@ internal sealed class FileImport(
             report.CountFinished();
         if (content.Item is not { } item)
             return content.Error;
+        if (item.Task?.UnresolvedTimes is not null
+            && await state.RefuseUntilUpgradedAsync(Rule.UnresolvedTimes, "unresolved_times", default) is { } pending)
+            return pending;
         item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
             return _batch.Needs.Keep(content, line.Number);

@@ -49,7 +49,8 @@ internal sealed class TaskLineKind : ILineKind
         SettledTimes.MaxDone + SettledTimes.MaxDismissed + SettledTimes.MaxExtra + SettledTimes.MaxForgotten;
 
     private const int MaxLedgerBytes =
-        (DebtBytes * (Ledger.MaxDebts + 10)) + (RangeBytes * (TakenTimes.MaxRanges + MaxSettledRanges));
+        (DebtBytes * (Ledger.MaxDebts + UnresolvedTimes.MaxTimes + 10))
+        + (RangeBytes * (TakenTimes.MaxRanges + MaxSettledRanges));
 
     private static readonly LineTable<PauseMessage> Pause = new LineTable<PauseMessage>("pause.")
         .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value)
@@ -110,6 +111,8 @@ internal sealed class TaskLineKind : ILineKind
             "settled_times", LedgerTables.Settled,
             line => line.Record.SettledTimes, (line, value) => line.Record.SettledTimes = value)
             .Doc("For a task with done_within, and for a step of a backfill: which times are done or dismissed.")
+        .List("unresolved_times", UnresolvedTimes.MaxTimes, UnresolvedLine.Table, line => line.Unresolved)
+            .Doc("For a daily or rarer task without done_within: the times that have failed or were missed.")
         .Text("former_name", MaxNameLength, line => line.Record.FormerName, (line, to) => line.Record.FormerName = to)
             .Doc("What it was called before an apply renamed it.")
         .List("own_bodies", OwnBodies.MaxKept, RunTables.OwnBody("own_bodies."), line => line.Record.OwnBodies)
@@ -215,6 +218,8 @@ internal sealed class TaskLine
 
     public List<DebtLine> Debts { get; } = [];
 
+    public List<UnresolvedLine> Unresolved { get; } = [];
+
     public bool HasFollowers { get; set; }
 
     public ByteString? BodyText { get; set; }
@@ -246,6 +251,8 @@ internal sealed class TaskLine
         line.OpenRuns.AddRange(RestoredTask.OpenRunsOf(record));
         if (record.Ledger is { } ledger)
             line.Debts.AddRange(LedgerFormat.DebtsOf(ledger).Select(static debt => new DebtLine { Debt = debt }));
+        if (record.UnresolvedTimes is not null && UnresolvedTimes.Of(record.UnresolvedTimes) is { } unresolved)
+            line.Unresolved.AddRange(unresolved.All.Select(static time => new UnresolvedLine { Time = time }));
         if (writer.IsBackup && record.LastRun is { } last)
             line.History.AddRange([last, .. RunHistoryMessage.Parser.ParseFrom(record.EarlierRuns).Runs]);
         return line;
@@ -258,6 +265,7 @@ internal sealed class TaskLine
         RestoredTask.SetOpenRuns(Record, OpenRuns);
         if (Record.Ledger is { } ledger)
             LedgerFormat.SetDebts(ledger, [.. Debts.Select(static line => line.Debt)]);
+        Record.UnresolvedTimes = UnresolvedTimes.Of(Unresolved.Select(static line => line.Time))?.ToMessage();
         if (History.Count == 0)
             return;
         Record.LastRun = History[0];

@@ -180,7 +180,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         }
 
         // A task without done_within owes nothing, so only its runs can be dismissed. This one has none.
-        if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })
+        if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null, Unresolved: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
 
         var wish = new DismissalWish(request.ScheduledMs, request.UntilMs)

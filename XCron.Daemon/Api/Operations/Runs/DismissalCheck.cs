@@ -180,7 +180,11 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     {
         if (!state.Tasks.Order.OwesDismissed(follower) || follower.Skips(_lastMs))
             return false;
-        return IsComing || new RecordAccount(follower).FirstUnsettledMs <= _lastMs;
+
+        // In a dry run, the follower has not got the debt yet.
+        var passesDebtOn = account.Debts.Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)
+            && state.AccountOf(follower).At(debt.ScheduledMs).HasNoTrace);
+        return passesDebtOn || IsComing || new RecordAccount(follower).FirstUnsettledMs <= _lastMs;
     }
 
     private Wording? WarningOfTask(long dismissed)

@@ -8,9 +8,8 @@ namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>Writes a dismissal to the log, and makes sure that its task no longer counts as failing.</summary>
 /// <remarks>
-/// If a dismissal ends a run that is being retried, the log keeps the failure of that run open. That rule is released,
-/// and cannot change without a new cluster version. A second dismissal finds the run ended, and closes the failure. If
-/// the node dies between the two, the run stays dismissed, and the task is failing until dismissRun is repeated.
+/// One command does both. Only during a rolling upgrade, before <see cref="Rule.DismissalsEndFailures"/>, a dismissal
+/// that ends a run leaves the failure of that run open. A second dismissal then finds the run ended, and closes it.
 /// </remarks>
 internal static class DismissalWriter
 {
@@ -19,8 +18,9 @@ internal static class DismissalWriter
     /// <summary>Returns the outcome of the first command, which has all the effects that the client sees.</summary>
     public static async Task<ProposeOutcome> ProposeAsync(StateAccess state, DismissRun command)
     {
+        var needsOneCommand = state.Tasks.Version.Has(Rule.DismissalsEndFailures);
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(command));
-        if (outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
+        if (needsOneCommand || outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
             return outcome;
 
         for (var tries = 0; tries < MaxTries; tries++)

@@ -120,6 +120,10 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             Missed = isOlder ? older.Count : 0,
             MissedUntil = isOlder ? new Moment(older.UntilMs) : null,
         };
+
+        // The history has forgotten the run or the skip.
+        if (time is { Debt: null, Latest: null, Skip: null, Unresolved: { } unresolved })
+            return row with { Status = RunPresenter.StatusName(unresolved.Status), Work = time.Work.Name() };
         if (time.Debt is not { } debt)
             return row;
         if (debt.State == DebtState.Outstanding)

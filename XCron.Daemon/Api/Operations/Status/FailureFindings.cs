@@ -4,6 +4,7 @@ using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -13,9 +14,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Status;
 
 /// <summary>
-/// Finds the problems tasks_failing and runs_outstanding for one request of status: one problem for each task that is
-/// failing, and one for each task that has outstanding runs. A run is outstanding if it has not succeeded within its
-/// task's done_within.
+/// Finds the problems tasks_failing, runs_outstanding and runs_unresolved for one request of status, each once for a
+/// task. A run is outstanding if it has not succeeded within its task's done_within. A daily or rarer task without
+/// done_within has unresolved runs instead: those that have failed or were missed.
 /// </summary>
 /// <param name="causes">The problems of <see cref="TaskFindings"/>, which may explain these problems.</param>
 internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns, Zone defaultZone, Finding[] causes)
@@ -84,6 +85,70 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     }
 
     /// <summary>
+    /// One finding for each task with unresolved runs, the latest first. Those of tasks that are failing come last, as
+    /// consequences. Only the findings that status lists have a run with advice.
+    /// </summary>
+    /// <param name="retention">How long such a run is a problem.</param>
+    /// <param name="forAlerts">Leaves out the tasks with "alert": false.</param>
+    public Finding[] FindUnresolved(TimeSpan retention, bool forAlerts = false)
+    {
+        var afterMs = state.NowMs - (long)retention.TotalMilliseconds;
+        var tasks = Find(state.Tasks.Unresolved.After(afterMs))
+            .Where(task => !forAlerts || !task.Definition.IsWithoutAlert).Take(TaskFindings.MaxTasks).ToList();
+        var unresolved =
+            from task in tasks
+            let account = state.AccountOf(task)
+            let isFailing = task.HasFailed || (task.IsWatched && HasOlderFailureWithoutDebt(task))
+            let times = UnresolvedOf(account, afterMs, isFailing)
+            where times.Count > 0
+            orderby isFailing
+            select (Account: account, Times: times, IsFailing: isFailing);
+        Finding[] all =
+        [
+            .. unresolved.Select((one, index) =>
+                OfUnresolved(one.Account, one.Times, one.IsFailing, isListed: index < Findings.MaxOfKind)),
+        ];
+        var listed = Findings.NameFirst(FindingKinds.RunsUnresolved, all, all.Sum(static found => found.Count))
+            .Select(found => found with { More = found.Rest && tasks.Count == TaskFindings.MaxTasks });
+
+        // A task that newer ones have pushed out of the list must not be reported as repaired.
+        var unlisted = all.Skip(Findings.MaxOfKind).Select(static found => found with { OnlyKeepsAlertOpen = true });
+        return [.. listed, .. forAlerts ? unlisted : []];
+    }
+
+    /// <summary>The unresolved times of a task that no other problem shows, oldest first.</summary>
+    private List<TimeAccount> UnresolvedOf(TaskAccount account, long afterMs, bool isFailing)
+    {
+        var task = account.Task;
+        if (task.Unresolved is null || UnresolvedRules.NeedsOnlyLatest(task, state.Tasks.Order.FirstOf(task)))
+            return [];
+
+        // A time is still due if a clock was ahead when it was missed.
+        var failingMs = isFailing ? account.NextRepair?.ScheduledMs : null;
+        return
+        [
+            .. from entry in task.Unresolved.All
+               where entry.NoticedMs > afterMs && entry.ScheduledMs != failingMs
+               where !task.IsStillDue(entry.ScheduledMs) && !Backfills.HasYetToDo(task, entry.ScheduledMs, state.Tasks)
+               let time = account.At(entry.ScheduledMs)
+               where time is { IsUnsettled: true, Debt: null, Unresolved: not null }
+               select time,
+        ];
+    }
+
+    private Finding OfUnresolved(TaskAccount account, List<TimeAccount> times, bool isFailing, bool isListed)
+    {
+        var run = isListed ? _reports.Of(account.Task, times[0]) : null;
+        return Of(FindingKinds.RunsUnresolved, account, run, times.Count) with
+        {
+            Count = times.Count,
+            Since = new Moment(times.Min(static time => time.Unresolved!.Value.NoticedMs)),
+            CausedBy = isFailing ? FindingKinds.TasksFailing : null,
+            CauseTaskId = account.Task.Id.ToString(),
+        };
+    }
+
+    /// <summary>
     /// For example, a person starts a run by hand on Monday, and it fails. It never becomes outstanding, and the
     /// success of Tuesday's run does not do its work.
     /// </summary>
@@ -93,11 +158,11 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     /// <summary>
     /// Builds the finding for one task. If it has several runs to retry, the first action retries them all.
     /// </summary>
-    private Finding Of(string kind, TaskAccount account, TaskTime? run)
+    private Finding Of(string kind, TaskAccount account, TaskTime? run, long runCount)
     {
         var task = FoundTasks.Of(account.Task.Id, account.Task.Definition);
-        var canRetryAll = account is { OutstandingCount: > 1, Task.IsInOrder: false }
-            && run?.Next?.Action == NextActions.Retry && RetriesOnlyOutstanding(account);
+        var canRetryAll = runCount > 1 && !account.Task.IsInOrder
+            && run?.Next?.Action == NextActions.Retry && RetriesOnlyProblems(account);
         var retryAll = new NextStep
         {
             Action = OtherActions.RetryAll,
@@ -114,15 +179,15 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
         };
     }
 
-    /// <summary>Whether retry --all would send only outstanding runs, and none that has a caution.</summary>
-    private bool RetriesOnlyOutstanding(TaskAccount account)
+    /// <summary>Whether retry --all would send only outstanding or unresolved runs, and none with a caution.</summary>
+    private bool RetriesOnlyProblems(TaskAccount account)
     {
         var check = state.CheckOf(account.Task);
         return account.Unsettled.All(time => RunReports.Judge(check, time) switch
         {
             // The command does not send these times.
             null or RepairOutcome.InDoubt => true,
-            RepairOutcome.Opens => time.Debt is { State: DebtState.Outstanding },
+            RepairOutcome.Opens => time.Debt is { State: DebtState.Outstanding } || time.Unresolved is not null,
             _ => false,
         });
     }
@@ -135,7 +200,7 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     {
         var account = state.AccountOf(task);
         var id = task.Id.ToString();
-        return Of(FindingKinds.TasksFailing, account, _reports.OfFailure(account)) with
+        return Of(FindingKinds.TasksFailing, account, _reports.OfFailure(account), account.OutstandingCount) with
         {
             Count = 1,
             Since = Moment.OrNull(sinceMs != 0 ? sinceMs : account.LastFailureMs),
@@ -150,7 +215,7 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
             return null;
 
         var (kind, causeTask) = CauseOf(account.Task, run);
-        return Of(FindingKinds.RunsOutstanding, account, run) with
+        return Of(FindingKinds.RunsOutstanding, account, run, account.OutstandingCount) with
         {
             Count = account.OutstandingCount,
             Since = Moment.OrNull(account.Outstanding.First().DeadlineMs),

@@ -77,6 +77,8 @@ internal sealed class StatusOperation(
     [
         .. state.Guard is null ? FindOfClusterForAlerts(clusterView.Read()) : [],
         .. _tasks.FindForAlerts(),
+        .. new FailureFindings(state, recentRuns, settings.DefaultZone, causes: [])
+            .FindUnresolved(settings.FailedRetention, forAlerts: true),
         .. from item in _alerting.FindUndone() where item.IsProblem select item.Found,
         .. Backlogs.FindForAlerts(),
     ];
@@ -155,7 +157,10 @@ internal sealed class StatusOperation(
                 .. FindUndeliverable(),
             ],
             from one in state.Tasks.OpenIncidents where one.Kind != IncidentKind.Finding select ProblemOf(one, cluster),
-            [.. ofTasks, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone]);
+            [
+                .. ofTasks, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()),
+                .. failures.FindUnresolved(settings.FailedRetention), .. undone,
+            ]);
         return Causes.Shorten(Causes.Link(all));
     }
 

@@ -63,7 +63,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return new(response, error);
     }
 
-    private static bool NeedsRepair(TaskAccount account) => account.Task.HasFailed || account.OutstandingCount > 0;
+    private static bool NeedsRepair(TaskAccount account) =>
+        account.Task.HasFailed || account.OutstandingCount > 0 || account.Task.Unresolved is { LastNoticedMs: not 0 };
 
     private static bool IsRetrying(TimeAccount time) => time.Latest?.Open is { LastAttempt: not null };
 
@@ -144,7 +145,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     }
 
     /// <summary>
-    /// A periodic task can have failed on Monday and succeeded on Tuesday, so that it is not failing. A call reaches
+    /// An hourly task can have failed at 9:00 and succeeded at 10:00, so that it is not failing. A call reaches
     /// such an old failure only if task_ids names the task.
     /// </summary>
     private List<TimeAccount> FindRetries(TaskAccount account)

@@ -45,6 +45,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public TimeIndex PauseEnds => all.PauseEnds;
 
+    /// <inheritdoc cref="Sets"/>
+    public TimeIndex Unresolved => all.Unresolved;
+
     /// <summary>Status says only whether the pause of a visible task holds further tasks, not how many.</summary>
     public SharedPauses Pauses => all.Pauses;
 

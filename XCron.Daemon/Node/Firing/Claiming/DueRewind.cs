@@ -4,6 +4,7 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -120,10 +121,26 @@ internal sealed class DueRewind(
 
         // A ledger can be ahead of the clock even if the next due time is right. CorrectedMs makes the state correct
         // it, so an update that changes nothing else is enough.
-        if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.MinMs).Any())
+        var formerTimes = FindFormerTimes(record, nowMs);
+        if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.MinMs, formerTimes).Any())
             update = UnchangedUpdate(record);
         update?.CorrectedMs = nowMs;
+        update?.FormerMs.Add(formerTimes);
         return update;
+    }
+
+    /// <summary>The debts that now lie in the future, and that the present schedule does not have.</summary>
+    private long[] FindFormerTimes(TaskRecord record, long nowMs)
+    {
+        if (!tasks.Version.Has(Rule.FormerDebtsStay))
+            return [];
+
+        var due = _schedules.FindDueTimes(record, tasks.Calendars);
+        return
+        [
+            .. new RecordAccount(record).Debts.Select(static debt => debt.ScheduledMs).Where(timeMs =>
+                timeMs > nowMs && timeMs != record.NextDueMs && due?.NextAfter(timeMs - 1) != timeMs),
+        ];
     }
 
     private static UpdateTask UnchangedUpdate(TaskRecord record) => new()
