@@ -30,7 +30,8 @@ internal sealed class CliProcessTests : DaemonFixture
         // Until the others have taken over the shards, no node may own the task.
         var run = new CommandOutcome(-1, "", "");
         await Eventually.HoldsAsync(
-            async () => (run = await BashAsync(shell.Url, $"xcron run {id} --wait")).Exit == 0, () => run.Errors);
+            async () => (run = await BashAsync(shell.Url, $"xcron run {id} --extra --wait")).Exit == 0,
+            () => run.Errors);
         var degraded = await BashAsync(shell.Url, "xcron status --json");
         await Daemons[1].KillAsync();
         await UntilStatusAsync(shell, "1 of 3 up");

@@ -35,7 +35,7 @@ internal sealed class HiddenProblemTests : CommandFixture
              "callback": {"url": "{{Receiver.Url}}/open", "timeout": 1} }
             """);
 
-        var run = await Pipe.RunAsync("run", "script", "--wait");
+        var run = await Pipe.RunAsync("run", "script", "--extra", "--wait");
 
         Assert.That(run.Exit, Is.Not.Zero, run.Output);
         Assert.That((await Pipe.RunAsync("runs", "script")).Output, Does.Contain("xcron hung up"));

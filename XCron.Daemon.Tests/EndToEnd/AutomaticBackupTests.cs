@@ -57,6 +57,8 @@ internal sealed class AutomaticBackupTests : DaemonFixture
             await TypeNextAsync(shell);
             await StatusShowsAsync(node, "1 problem", "still paused by a restore");
             await TypeNextAsync(shell);
+            await StatusShowsAsync(node, "1 problem", "One-time tasks are still paused by a restore");
+            await shell.RunAsync("resume", "--paused-by", "restore", "--yes");
         }
         else
         {

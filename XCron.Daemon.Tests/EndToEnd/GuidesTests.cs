@@ -103,7 +103,7 @@ internal sealed class GuidesTests : DaemonFixture
         foreach (var id in (string[])[late, punctual])
         {
             await WaitForAsync($"order/{id}/cancel");
-            await XCronAsync("run", $"order/{id}/cancel", "--wait");
+            await XCronAsync("run", $"order/{id}/cancel", "--extra", "--wait");
         }
 
         Assert.That(await PostAsync($"/orders/{late}/paid"), Is.EqualTo("refund"));

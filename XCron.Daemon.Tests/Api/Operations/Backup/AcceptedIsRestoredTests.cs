@@ -196,7 +196,7 @@ internal sealed class AcceptedIsRestoredTests
                 continue;
 
             var (backup, when) = (await world.BackupAsync(), $"seed {seed}, call {call}");
-            var (host, state) = await RestoreAsync(backup, "", when);
+            var (host, state) = await RestoreAsync(backup, "paused=false&", when);
             await AssertAreEqualAsync(world.State, state, when);
             Assert.That(LinesOf(await host.SaveAsync("backup")), Is.EqualTo(LinesOf(backup)), when);
             await RestoreAsync(backup, "paused=true&", $"{when}, paused");
@@ -206,8 +206,8 @@ internal sealed class AcceptedIsRestoredTests
         {
             var state = new SchedulerState();
             var host = new ApiHost(limit, state) { Time = { NowMs = world.Clock.NowMs } };
-            var dry = await host.PostAsync($"/xcron/import?paused=false&{query}dry_run=true", backup);
-            var real = await host.PostAsync($"/xcron/import?paused=false&{query}dry_run=false", backup);
+            var dry = await host.PostAsync($"/xcron/import?{query}dry_run=true", backup);
+            var real = await host.PostAsync($"/xcron/import?{query}dry_run=false", backup);
             Assert.That(real.Code, Is.Zero, () => $"{when}: {real.Text}");
             Assert.That(WithoutDryRun(dry.Data), Is.EqualTo(WithoutDryRun(real.Data)), when);
             return (host, state);
