@@ -33,9 +33,7 @@ internal sealed class CreateTaskEndpointTests
                 Format = "1800000100",
                 Url = "http://a.test/x",
                 TimeoutMs = 30_000,
-                MaxAttempts = 5,
-                MinBackoffMs = 1_000,
-                MaxBackoffMs = 300_000,
+                RetryForMs = 86_400_000,
             }));
         }
     }
@@ -233,7 +231,7 @@ internal sealed class CreateTaskEndpointTests
     [TestCase("""{"min_backoff":600}""", 600_000, 600_000)]
     [TestCase("""{"max_backoff":0.5}""", 500, 500)]
     [TestCase("""{"min_backoff":2,"max_backoff":2}""", 2_000, 2_000)]
-    [TestCase("""{}""", 1_000, 300_000)]
+    [TestCase("""{"max_attempts":5}""", 1_000, 300_000)]
     public async Task A_default_backoff_gives_way_to_the_given_bound(string retry, long minMs, long maxMs)
     {
         var answer = await _host.PostAsync(Path, $$"""{ {{OneShot}}, {{Callback}}, "retry": {{retry}} }""");

@@ -39,7 +39,8 @@ internal sealed class PreviewScheduleEndpointTests
         }
     }
 
-    [TestCase("0 0 9 ? * 2-6", 0, "spring(0 0 9 ? * 2-6)", "quartz(0 0 9 ? * 2-6)", "At 09:00, Monday to Friday.")]
+    [TestCase(
+        "0 0 9 ? * 2-6", 1010, "spring(0 0 9 ? * 2-6)", "quartz(0 0 9 ? * 2-6)", "At 09:00, Monday to Friday.")]
     [TestCase("0 10 * * ? *", 1010, "0 10 * * * *", "cron(0 10 * * ? *)", "At 10:00, every day.")]
     [TestCase("0 0 9 ? * 2 *", 1010, "0 0 9 ? * tue *", "quartz(0 0 9 ? * 2 *)", "At 09:00, on Mondays.")]
     public async Task An_ambiguous_expression_has_its_readings_also_if_it_is_refused(

@@ -59,8 +59,8 @@ internal sealed class QueryTaskEndpointTests
             {"task_id":"1002","create_time":"1800000000.250","type":2,"format":"+30m",
             "description":"Once, at 2027-01-15 08:30:00 UTC.","state":"scheduled",
             "run_count":0,"fail_count":0,"next_run_time":"1800001800.250","callback":{"url":"http://a.test/x",
-            "method":"POST","body":{},"timeout":30},"retry":{"max_attempts":5,"min_backoff":1,
-            "max_backoff":300},"last_run":null,"recent":[],"owner":"10.0.0.1:8899"}
+            "method":"POST","body":{},"timeout":30},"retry":{"for":86400},
+            "last_run":null,"recent":[],"owner":"10.0.0.1:8899"}
             """.ReplaceLineEndings("")));
     }
 

@@ -1,3 +1,5 @@
+using XCron.Proto.Tasks;
+
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -26,15 +28,16 @@ internal sealed class RepeatedCreateTests
         var again = await _host.PostAsync(Path, create);
         var batch = await _host.PostAsync("/xcron/createTasks", $$"""{"tasks":[{},{{create}},{{create}}]}""");
 
+        var state = _host.LastDefinition().Type == TaskType.OneShot ? "waiting" : "scheduled";
         using (Assert.EnterMultipleScope())
         {
             Assert.That(first.Data.GetRawText(), Is.EqualTo("""{"task_id":"1001"}"""));
             Assert.That(
                 again.Data.GetRawText(),
-                Is.EqualTo("""{"task_id":"1001","existing":true,"state":"scheduled"}"""));
+                Is.EqualTo($$"""{"task_id":"1001","existing":true,"state":"{{state}}"}"""));
             Assert.That(
                 batch.Data.GetProperty("results").EnumerateArray().Skip(1).Select(result => result.GetRawText()),
-                Is.All.EqualTo("""{"code":0,"task_id":"1001","existing":true,"state":"scheduled"}"""));
+                Is.All.EqualTo($$"""{"code":0,"task_id":"1001","existing":true,"state":"{{state}}"}"""));
             Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(1), "nothing is written again");
         }
     }

@@ -9,12 +9,12 @@ internal sealed class ScheduleFormatTests
     private readonly ApiHost _host = new(state: ApiHost.NewState());
 
     [Test]
-    public async Task An_expression_that_Quartz_reads_differently_keeps_its_meaning_with_a_warning()
+    public async Task An_expression_that_Quartz_reads_differently_is_refused_with_both_readings()
     {
-        var created = await _host.PostAsync("/xcron/createTask", TaskOf("0 0 9 ? * 2-6"));
+        var answer = await _host.PostAsync("/xcron/createTask", TaskOf("0 0 9 ? * 2-6"));
 
-        Assert.That(WarningOf(created), Does.Contain("Monday to Friday").And.Contain("quartz(0 0 9 ? * 2-6)"));
-        Assert.That(await DescriptionAsync(), Is.EqualTo("At 09:00, Tuesday to Saturday."));
+        Assert.That(answer.Code, Is.EqualTo(1010));
+        Assert.That(answer.Message, Does.Contain("spring(0 0 9 ? * 2-6)").And.Contain("quartz(0 0 9 ? * 2-6)"));
     }
 
     [Test]

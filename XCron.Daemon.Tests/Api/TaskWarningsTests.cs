@@ -3,7 +3,7 @@ namespace XCron.Daemon.Tests.Api;
 [WithAndWithoutType]
 internal sealed class TaskWarningsTests
 {
-    private const string Ambiguous = "0 0 9 ? * 2-6";
+    private const string Ambiguous = "0 0 12 1-7 * MON";
     private const string Clear = "0 9 * * mon";
 
     private ApiHost _host = null!;

@@ -142,10 +142,8 @@ internal sealed class UpdateTaskEndpointTests
             Format = "0 * * * *",
             Timezone = "Asia/Shanghai",
             Url = "http://a.test/x",
-            TimeoutMs = 30_000,
-            MaxAttempts = 5,
-            MinBackoffMs = 1_000,
-            MaxBackoffMs = 300_000,
+            TimeoutMs = 600_000,
+            RetryForMs = 3_600_000,
         }));
         Assert.That(_state.FindByName("settle"), Is.Null);
     }

@@ -338,11 +338,11 @@ internal sealed class CommandTests : CommandFixture
     public async Task Preview_shows_both_zones_and_the_warnings()
     {
         var outcome = await Terminal.RunAsync(
-            "preview", "0 0 9 ? * 2-6", "--timezone", "Europe/Berlin", "--after", "2030-01-01", "-n", "1");
+            "preview", "0 0 9 1-7 * MON", "--timezone", "Europe/Berlin", "--after", "2030-01-01", "-n", "1");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(outcome.Lines[^1], Does.StartWith("Tue 2030-01-01 09:00:00 +01:00  2030-01-01 16:00:00"));
-        Assert.That(outcome.Errors, Does.StartWith("warning: ").And.Contain("quartz("));
+        Assert.That(outcome.Errors, Does.StartWith("warning: ").And.Contain("spring("));
         Assert.That((await Pipe.RunAsync("preview", "@every 5m")).Exit, Is.Zero);
     }
 

@@ -23,7 +23,7 @@ internal sealed class CreateCommandEncoderTests
             fields.MostDelayMs = create.MostDelayMs;
 
             CreateCommandEncoder.Append(batch, in fields, create.CreateTimeMs);
-            var one = CreateCommandEncoder.EncodeOne(in fields, create.CreateTimeMs);
+            var one = CreateCommandEncoder.EncodeOne(in fields, create.CreateTimeMs, out _);
 
             var single = new TaskCommand { Create = new CreateTasks() };
             single.Create.Tasks.Add(create);

@@ -30,11 +30,11 @@ internal sealed class TaskFieldsTests
                        "headers": {"X-One": "1", "X-Two": "\"2\""}, "body": {"z":1.50}, "expect": {"code":0}}
         }
         """,
+        """{"type":1,"format":"@daily","retry":{"for":86400.5},"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"0 1 * * *","name":"settle","set":"payments","callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"0 1 25 * *","calendar":"cn","day_off":"next","callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"0 1 * * *","calendar":"cn","working_days":[2,-1],"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","callback":{"url":"http://a.test/","ok_status":[300,409,499]}}""",
-        """{"type":2,"format":"+1h","retry":{"for":86400.5},"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@manual","async":{"timeout":9,"must_report":true},"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","done_within":2678400,"only_latest":true,"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","done_within":9,"in_order":true,"callback":{"url":"http://a.test"}}""",
@@ -110,7 +110,9 @@ internal sealed class TaskFieldsTests
         foreach (var stored in Stored)
         {
             var field = TaskFields.All.Single(field => field.Number == stored.FieldNumber);
-            if (!field.Describe(FieldUse.Update).IsNullable)
+
+            // DefaultsTests has the defaults that depend on other fields.
+            if (!field.Describe(FieldUse.Update).IsNullable || field.ByDefault is not null || IsBackoff(field))
                 continue;
             var (host, _) = await CreateWithAsync(stored.Name);
             var reset = field.Path.Split('.') is [var around, var inner]
@@ -125,6 +127,8 @@ internal sealed class TaskFieldsTests
                 Is.EqualTo(stored.Accessor.GetValue(DefinitionIn(plain))),
                 stored.Name);
         }
+
+        static bool IsBackoff(TaskField field) => field == TaskFields.MinBackoff || field == TaskFields.MaxBackoff;
     }
 
     [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 10 })]

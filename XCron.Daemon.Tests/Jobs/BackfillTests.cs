@@ -151,7 +151,7 @@ internal sealed class BackfillTests : IDisposable
         }));
         await old.PassAsync(2);
 
-        await _world.DoAsync("import?paused=false", await old.BackupAsync());
+        await _world.PostAsync("import?paused=false", await old.BackupAsync());
         Assert.That(_world.Tasks.FindByName("job")!.Runs.Count(static run => run.IsOfBackfill), Is.EqualTo(2));
         await _world.OnJobAsync("backfill", isCancelled ? "\"cancel\": true" : Past);
         await _world.PassAsync(40);

@@ -225,7 +225,7 @@ internal sealed class DebtTests : IDisposable
     }
 
     [Test]
-    public async Task A_dismissal_ends_one_time_also_before_its_deadline_and_changes_no_run()
+    public async Task A_dismissal_ends_one_time_also_before_its_deadline_and_that_time_is_not_sent()
     {
         await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true, \"misfire\": \"fire_all\"");
         await _world.PassAsync(21);
@@ -242,7 +242,7 @@ internal sealed class DebtTests : IDisposable
         using var _ = Assert.EnterMultipleScope();
         Assert.That(early.GetRawText(), Does.Contain("\"dismissed\":1,\"outstanding\":1"));
         Assert.That(repeated.GetRawText(), Does.Contain("\"dismissed\":0").And.Contain("Nothing was dismissed"));
-        Assert.That(await _world.RowsAsync(), Is.EqualTo("10 failed, 20 failed, 30 failed"));
+        Assert.That(await _world.RowsAsync(), Is.EqualTo("10 failed, 20 skipped, 30 failed"));
         Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 10 failed, job 30 failed"));
     }
 
@@ -421,7 +421,7 @@ internal sealed class DebtTests : IDisposable
     [TestCase("+1h", """ "done_within": 5 """, "a one-time task has only one run")]
     [TestCase("@delay 1m", """ "done_within": 5 """, "@delay has no fixed times")]
     [TestCase("@after job", """ "done_within": 5 """, "set it on the first task")]
-    [TestCase("@daily", """ "only_latest": true """, "done_within is not")]
+    [TestCase("+1h", """ "only_latest": true """, "a one-time task has only one run")]
     [TestCase("@daily", """ "done_within": 0.5 """, "1 to 2678400")]
     [TestCase("@daily", """ "done_within": "32d" """, "31 days")]
     public async Task A_wrong_option_is_refused(string format, string options, string error)

@@ -103,11 +103,11 @@ internal sealed class JournalTests : IDisposable
     }
 
     [TestCase(""" "format": "@hourly" """, """{"format":"@daily"} {"format":"@hourly"}""")]
-    [TestCase(""" "callback": {"timeout": 5} """, """{"callback.timeout":30} {"callback.timeout":5}""")]
+    [TestCase(""" "callback": {"timeout": 5} """, """{"callback.timeout":600} {"callback.timeout":5}""")]
     [TestCase(""" "misfire": "skip" """, """{"misfire":"fire_once"} {"misfire":"skip"}""")]
     [TestCase(""" "day_off": "previous" """, """{"day_off":"next"} {"day_off":"previous"}""")]
     [TestCase(""" "tags": {"a": "1", "b": "3"} """, """{"tags.b":"2"} {"tags.b":"3"}""")]
-    [TestCase(""" "async": {"timeout": 60} """, """{} {"async.timeout":60}""")]
+    [TestCase(""" "deadline": 60 """, """{} {"deadline":60}""")]
     [TestCase(""" "callback": {"body": {"a": 1}} """, """{} {"callback.body":{"a": 1}}""")]
     public async Task An_update_has_the_old_and_new_values_of_the_fields_that_it_changes(string fields, string values)
     {

@@ -42,7 +42,7 @@ internal sealed class LongJobTests : IDisposable
     public async Task The_callback_tells_the_worker_its_heartbeat(string options, string? heartbeat) =>
         Assert.That((await StartAsync(options)).Heartbeat, Is.EqualTo(heartbeat));
 
-    [TestCase(Async, HttpStatusCode.OK)]
+    [TestCase(""" "async": {"timeout": 100, "must_report": false} """, HttpStatusCode.OK)]
     [TestCase("", HttpStatusCode.Accepted)]
     public async Task Only_202_to_a_task_with_async_accepts_a_run(string options, HttpStatusCode status)
     {

@@ -45,7 +45,8 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     public async Task A_queued_time_goes_before_a_later_make_up_when_the_option_is_switched_on()
     {
         Answer(HttpStatusCode.Accepted);
-        await _world.CreateAsync("job", Every10, "\"done_within\": 5, \"async\": {\"timeout\": 100}");
+        await _world.CreateAsync(
+            "job", Every10, """ "done_within": 5, "async": {"timeout": 100, "must_report": false}""");
         await _world.PassAsync(31);
         await OnTimeAsync("retryRun", "job", 30);
         await _world.OnJobAsync("updateTask", "\"in_order\": true");
@@ -141,7 +142,8 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     public async Task A_late_success_does_not_send_a_time_that_the_next_step_has_dismissed()
     {
         Answer(HttpStatusCode.Accepted);
-        await _world.CreateAsync("job", Every10, $"{Nightly}, \"async\": {{\"timeout\": 1}}");
+        await _world.CreateAsync(
+            "job", Every10, $$"""{{Nightly}}, "async": {"timeout": 1, "must_report": false}""");
         await _world.CreateAsync("check", "@after job", Step);
         await _world.PassAsync(11.5);
         await DismissAsync("job", 10);

@@ -161,7 +161,7 @@ internal sealed class RepairTests : IDisposable
     [Test]
     public async Task An_update_that_also_skips_times_ends_the_alert()
     {
-        await RunAsync(Every10, "\"keep_runs\": 10", 15);
+        await RunAsync(Every10, $"{Once}, \"keep_runs\": 10", 15);
         await _world.OnJobAsync("pauseTask");
         await _world.OnJobAsync("updateTask", "\"done_within\": 600");
         await _world.PassAsync(20);
@@ -175,26 +175,27 @@ internal sealed class RepairTests : IDisposable
     [TestCase("fire_all", "scheduled_time", "10 none dismissed, 20 retry")]
     [TestCase("fire_all", "until", "10 none dismissed, 20 retry")]
     [TestCase("fire_once", "scheduled_time", "10 none dismissed, 20 retry")]
-    public async Task A_dismissal_before_the_run_warns_and_passes_to_the_row(string misfire, string field, string rows)
+    public async Task A_time_that_is_dismissed_before_its_run_is_not_sent(string misfire, string field, string rows)
     {
         await RunAsync(Every10, $"{Watched}, \"paused\": true, \"misfire\": \"{misfire}\"", 25);
 
         var dismissal = await _world.OnJobAsync("dismissRun", $"\"{field}\": {At(10)}");
         await _world.OnJobAsync("resumeTask");
 
-        Assert.That($"{dismissal}", Does.Contain("will still send"));
+        Assert.That($"{dismissal}", Does.Not.Contain("warnings"));
+        Assert.That(_world.Calls.Select(static call => call.Time), Is.EqualTo([At(20)]));
         Assert.That(await RepairsAsync(), Is.EqualTo(rows));
     }
 
     [Test]
-    public async Task A_dismissal_warns_of_a_planned_retry_whose_failure_then_stays_quiet()
+    public async Task A_dismissal_ends_a_planned_retry_and_the_failure_stays_quiet()
     {
         await RunAsync("+1s", """ "retry": {"max_attempts": 2, "min_backoff": 5} """, 2);
 
-        Assert.That($"{await OnTimeAsync("dismissRun", 1)}", Does.Contain("still send or retry"));
+        Assert.That($"{await OnTimeAsync("dismissRun", 1)}", Does.Not.Contain("warnings"));
         await _world.PassAsync(8);
 
-        Assert.That((_world.Calls.Count, await FailureAsync()), Is.EqualTo((2, "open , next ")));
+        Assert.That((_world.Calls.Count, await FailureAsync()), Is.EqualTo((1, "open , next ")));
     }
 
     [Test]

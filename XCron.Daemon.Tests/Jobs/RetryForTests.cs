@@ -40,7 +40,6 @@ internal sealed class RetryForTests : IDisposable
     [TestCase("+1s", """{"min_backoff": 1, "for": 60}""", "retry.for and retry.min_backoff are both given")]
     [TestCase("+1s", """{"for": 0.5}""", "retry.for is 0.5; must be")]
     [TestCase("+1s", """{"for": "31d"}""", "(1 second to 30 days)")]
-    [TestCase("@every 1m", """{"for": 60}""", "only a one-time task")]
     public async Task It_is_refused_where_it_has_no_meaning(string format, string retry, string expected)
     {
         var answer = await _world.PostAsync("createTask", JobWorld.TaskOf(Name, format, $"\"retry\": {retry}"));
@@ -51,10 +50,10 @@ internal sealed class RetryForTests : IDisposable
 
     [TestCase("""{"for": "30d"}""", """{"for":2592000}""")]
     [TestCase("""{"max_attempts": 2}""", """{"max_attempts":2,"min_backoff":1,"max_backoff":300}""")]
-    [TestCase("""{"for": null}""", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
+    [TestCase("""{"for": null}""", """{"for":86400}""")]
     [TestCase("""{"for": 9, "max_attempts": null}""", """{"for":9}""")]
     [TestCase("""{"for": null, "min_backoff": 2}""", """{"max_attempts":5,"min_backoff":2,"max_backoff":300}""")]
-    [TestCase("null", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
+    [TestCase("null", """{"for":86400}""")]
     public async Task An_update_switches_between_the_two_ways(string retry, string expected)
     {
         await _world.CreateAsync(Name, "+1h");
@@ -244,7 +243,7 @@ internal sealed class RetryForTests : IDisposable
 
         Assert.That((Text(paused, "state"), Text(paused, "next_attempt_time")), Is.EqualTo(("paused", (string?)null)));
         Assert.That(during, Is.EqualTo(before));
-        Assert.That(await _world.StateAsync(Name), Is.EqualTo(pausedSeconds < 60 ? "completed" : "failed"));
+        Assert.That(await _world.StateAsync(Name), Is.EqualTo("completed"));
     }
 
     [Test]
@@ -266,7 +265,8 @@ internal sealed class RetryForTests : IDisposable
     public async Task A_job_whose_worker_has_died_is_a_problem_only_if_its_retry_fails_too([Values] bool retryWorks)
     {
         _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
-        await _world.CreateAsync(Name, "+1s", """ "retry": {"for": 600}, "async": {"timeout": 600, "heartbeat": 60}""");
+        await _world.CreateAsync(
+            Name, "+1s", """ "async": {"timeout": 600, "heartbeat": 60, "must_report": false}""");
         await _world.PassAsync(30);
         _world.Respond = JobWorld.Always(retryWorks ? HttpStatusCode.OK : HttpStatusCode.InternalServerError);
 
@@ -423,8 +423,8 @@ internal sealed class RetryForTests : IDisposable
     [Test]
     public async Task Status_advises_one_command_for_many_failed_orders()
     {
-        await _world.CreateAsync(Name, "+1s");
-        await _world.CreateAsync("order/1002/cancel", "+1s");
+        await _world.CreateAsync(Name, "+1s", """ "retry": {"for": 20} """);
+        await _world.CreateAsync("order/1002/cancel", "+1s", """ "retry": {"for": 20} """);
 
         await _world.PassAsync(30);
 
@@ -447,9 +447,9 @@ internal sealed class RetryForTests : IDisposable
         Assert.That(await other.StatusesAsync(Name), Is.EqualTo("failed"));
     }
 
-    [TestCase("+1h", "", """{"for":86400}""")]
+    [TestCase("+1h", "", """{"for":7200}""")]
     [TestCase("+1h", """ "retry": {"max_backoff": 9} """, """{"max_attempts":5,"min_backoff":1,"max_backoff":9}""")]
-    [TestCase("@every 1h", "", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
+    [TestCase("@every 1h", "", """{"for":3600}""")]
     public async Task The_default_is_for_one_time_tasks_without_retry(string format, string options, string expected)
     {
         using var world = WithDefault();
@@ -471,7 +471,7 @@ internal sealed class RetryForTests : IDisposable
 
         var repeated = await world.DoAsync("createTask", task);
         var different = await world.PostAsync(
-            "createTask", $$"""{{task.TrimEnd()[..^1]}}, "retry": {"for": "24h"} }""");
+            "createTask", $$"""{{task.TrimEnd()[..^1]}}, "retry": {"for": "2h"} }""");
 
         Assert.That((Text(repeated, "existing"), different.Code == 0), Is.EqualTo(("True", false)));
     }
@@ -479,7 +479,7 @@ internal sealed class RetryForTests : IDisposable
     private static JobWorld WithDefault() => new(
         adapt: static parts => parts with
         {
-            Settings = parts.Settings with { DefaultRetryFor = TimeSpan.FromHours(24) },
+            Settings = parts.Settings with { DefaultRetryFor = TimeSpan.FromHours(2) },
         });
 
     private static string? Text(JsonElement json, string field) =>

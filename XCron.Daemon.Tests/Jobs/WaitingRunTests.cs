@@ -9,7 +9,7 @@ namespace XCron.Daemon.Tests.Jobs;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class WaitingRunTests : IDisposable
 {
-    private const string Job = """ "async": {"timeout": 500} """;
+    private const string Job = """ "async": {"timeout": 500, "must_report": false} """;
 
     private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.OK) };
 

@@ -48,8 +48,8 @@ internal sealed class DialectTests
     public void A_refusal_has_the_way_out(string expression, string wayOut) => Assert.That(
         (ScheduleParser.Parse(expression, "UTC", 0) as ScheduleParse.Refusal)?.Message, Does.Contain(wayOut));
 
-    [TestCase("0 0 9 ? * 2-6", "Warning: spring(0 0 9 ? * 2-6) | quartz(0 0 9 ? * 2-6)")]
-    [TestCase("TZ=UTC 0 0 9 ? * 1", "Warning: TZ=UTC spring(0 0 9 ? * 1) | TZ=UTC quartz(0 0 9 ? * 1)")]
+    [TestCase("0 0 9 ? * 2-6", "RefusedIfNew: spring(0 0 9 ? * 2-6) | quartz(0 0 9 ? * 2-6)")]
+    [TestCase("TZ=UTC 0 0 9 ? * 1", "RefusedIfNew: TZ=UTC spring(0 0 9 ? * 1) | TZ=UTC quartz(0 0 9 ? * 1)")]
     [TestCase("0 0 12 1-7 * MON", "Warning: 0 12 1-7 * MON | spring(0 0 12 1-7 * MON)")]
     [TestCase("0 0 12 L * MON", "Warning: 0 12 L * MON | spring(0 0 12 L * MON)")]
     [TestCase("0 0 12 * * */2", "Warning: 0 0 12 * * sun,tue,thu,sat | spring(0 0 12 * * */2)")]

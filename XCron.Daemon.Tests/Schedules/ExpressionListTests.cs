@@ -64,6 +64,6 @@ internal sealed class ExpressionListTests
 
     [Test]
     public void A_warning_does_not_hide_a_refusal() => Assert.That(
-        ScheduleParser.RefuseIfNew("0 0 9 ? * 2; 0 10 * * ? *")?.Message,
+        ScheduleParser.RefuseIfNew("0 0 9 1-7 * MON; 0 10 * * ? *")?.Message,
         Does.StartWith("part 2 of 2: ").And.Contains("AWS").And.Contains("Also check part 1."));
 }

@@ -184,7 +184,7 @@ internal sealed class CallChecks(
                 continue;
             var count = failures[run] = failures.GetValueOrDefault(run) + 1;
             var definition = TaskChronicle.DefinitionOf(happened.Before!);
-            if (count > definition.MaxAttempts)
+            if (definition.RetryForMs == 0 && count > definition.MaxAttempts)
                 wrong($"run {run} of {task.Id} failed {count} times; max_attempts is {definition.MaxAttempts}");
         }
     }

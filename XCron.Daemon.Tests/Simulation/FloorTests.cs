@@ -15,7 +15,7 @@ internal sealed class FloorTests
         var create = cluster.Create("+2s", type: 2, of: cluster.Leader);
         cluster.GoOn(5000);
 
-        Assert.That(cluster.Leader.Process!.State.Version, Is.EqualTo(ClusterVersions.Floor));
+        Assert.That(cluster.Leader.Process!.State.Version, Is.EqualTo(ClusterVersions.Newest));
         Assert.That(cluster.Served(create), Has.Length.EqualTo(1));
     }
 

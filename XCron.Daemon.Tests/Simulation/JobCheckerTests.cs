@@ -67,7 +67,7 @@ internal sealed class JobCheckerTests
     {
         var job = Accept(Create(1), out var worker);
         _history.Workers[0] = worker with { Kind = kind };
-        Change(9100, LogKind.Claim, job, JobRules.Expire(job, job.Run, 9100, 1, ClusterVersions.Newest)!);
+        Change(9100, LogKind.Claim, job, JobRules.Expire(job, job.Run, 9100, 1, ClusterVersions.Newest, false)!);
         _quiet.Take(0, 10_000);
 
         Assert.That(Judge(endMs: 10_000), Has.Exactly(wrongs).Contains("failed for silence"));

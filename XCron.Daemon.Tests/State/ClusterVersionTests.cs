@@ -13,16 +13,22 @@ namespace XCron.Daemon.Tests.State;
 
 internal sealed class ClusterVersionTests
 {
-    /// <summary>A new field needs a new cluster version, and a gate that keeps it out until the raise.</summary>
+    /// <summary>A new field needs a gate that keeps it out until the raise. Name it here when it has one.</summary>
     [Test]
-    public void While_0_9_is_the_newest_version_no_command_or_snapshot_has_a_field_that_its_release_lacks()
+    public void Each_field_that_the_previous_release_lacks_has_a_gate()
     {
         var release = ReleasedFields.OfFloor;
+        string[] gated =
+        [
+            "ResumeTask.unresolved_ms", "UpdateTask.former_ms", "ClaimRun.unresolved_ms", "ClaimRun.expired_until_ms",
+            "TaskRecordMessage.unresolved_times", "UnresolvedTimesMessage.numbers",
+        ];
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes
             .SelectMany(static message => message.Fields.InFieldNumberOrder());
 
-        Assert.That(fields.Where(field => !release.Has(field)).Select(static field => field.FullName), Is.Empty);
+        var added = fields.Where(field => !release.Has(field));
+        Assert.That(added.Select(static field => $"{field.ContainingType.Name}.{field.Name}"), Is.EquivalentTo(gated));
     }
 
     [Test]

@@ -50,7 +50,7 @@ internal sealed class PauseHandlerTests
     }
 
     [Test]
-    public void A_run_that_has_started_goes_on_with_its_retries_while_the_task_is_paused()
+    public void An_attempt_goes_on_while_the_task_is_paused_and_its_retry_waits_for_the_resume()
     {
         _fixture.Create(7);
         _fixture.Start(7, nextDueMs: 2000);
@@ -58,12 +58,11 @@ internal sealed class PauseHandlerTests
         Assert.That(_fixture.State.Counters.Running, Is.EqualTo(1));
 
         _fixture.Finish(Alpha, 7, AttemptOutcome.Failed, retryAtMs: 5000);
-        Assert.That(_fixture.Find(7).WakeAtMs(Alpha), Is.EqualTo(5000), "not its next due time");
-        Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.Retry, 5000), Is.EqualTo(1));
-        _fixture.Succeed(7);
+        Assert.That(_fixture.Find(7).WakeAtMs(Alpha), Is.Zero);
+        Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.Retry, 5000), Is.Zero);
 
-        var record = _fixture.Find(7);
-        Assert.That((record.Phase, record.RunCount, record.NextDueMs), Is.EqualTo((TaskPhase.Paused, 1, 2000)));
+        _fixture.Resume(7);
+        Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.Retry, 5000), Is.EqualTo(1));
     }
 
     [Test]
@@ -142,7 +141,6 @@ internal sealed class PauseHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(_fixture.Resume(7), Is.EqualTo(ResultCode.NotPaused));
-            Assert.That(_fixture.Pause(8), Is.EqualTo(ResultCode.NothingToPause), "its only run is going on");
             _fixture.Succeed(8);
             Assert.That(_fixture.Pause(8), Is.EqualTo(ResultCode.NothingToPause), "it is completed");
             _fixture.Pause(7);

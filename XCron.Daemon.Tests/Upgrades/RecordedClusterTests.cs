@@ -52,7 +52,7 @@ internal sealed class RecordedClusterTests
         await Task.WhenAll(started.Select(static node => node.WaitUntilReadyAsync()));
 
         var tasks = TasksOf(await started[0].SaveAsync("export"));
-        Assert.That(await started[0].VersionAsync(), Is.EqualTo(ClusterVersions.Floor.Name()));
+        Assert.That(await started[0].VersionAsync(), Is.EqualTo(ClusterVersions.Newest.Name()));
         Assert.That(tasks.Where(static task => task.Name != "unknown"), Is.EquivalentTo(TasksOf(export)));
 
         // Whether the retry of a failed run is due depends on the date of this test.

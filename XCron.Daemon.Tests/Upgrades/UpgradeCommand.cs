@@ -32,7 +32,10 @@ internal static class UpgradeCommand
             static _ => UpgradeSteps.SmallLog, (daemon, _) => daemon.Program = old.Program);
         await daemons[0].WaitForVersionAsync(old.Version);
         await using var orders = await WaitingOrders.BeginAsync(daemons[0]);
+        var application = new StartingApplication(daemons);
+        await application.BeginAsync();
         using var end = new CancellationTokenSource();
+        var starting = application.KeepStartingAsync(end.Token);
         var creating = Task.WhenAll(
             Enumerable.Range(0, Clients).Select(client => CreateAsync(daemons, client, receiver.Url, end.Token)));
 
@@ -43,9 +46,11 @@ internal static class UpgradeCommand
         await receiver.WaitForAsync(ids.Length, Limit);
         Assert.That(receiver.Callbacks.Select(static callback => callback.TaskId).Order(), Is.EqualTo(ids));
         Console.WriteLine($"{ids.Length} tasks were created meanwhile, and each was called once");
+        var starts = await starting;
+        await application.FinishAsync();
+        Console.WriteLine($"an application has sent its unchanged apply {starts} times, and no task has moved");
         await orders.FinishAsync(daemons[0]);
-        if (old.Version < ClusterVersions.Newest)
-            await RefuseOldNodesAsync(daemons, old);
+        await RefuseOldNodesAsync(daemons, old);
     }
 
     private static async Task UpgradeAsync(DaemonGroup daemons, Release old)
@@ -93,12 +98,6 @@ internal static class UpgradeCommand
 
     private static async Task ExpectNoSwitchAsync(DaemonProcess daemon, Release old, string when, string obstacle)
     {
-        if (old.Version == ClusterVersions.Newest)
-        {
-            Console.WriteLine($"{when}: there is no newer cluster version than {old.Version.Name()}");
-            return;
-        }
-
         // On a loaded machine, a node may take longer to answer than the other one waits.
         await Eventually.HoldsAsync(
             () => Task.FromResult(daemon.Output.Contains(obstacle, StringComparison.Ordinal)), () => daemon.Output);

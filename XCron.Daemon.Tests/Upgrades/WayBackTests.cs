@@ -13,10 +13,9 @@ internal sealed class WayBackTests
     public async Task The_previous_release_can_use_all_that_a_new_node_wrote_before_the_switch() =>
         await WayBack.CheckAsync(await Release.PreviousAsync());
 
-    /// <summary>Without a newer cluster version there is no switch, so the way back stays open.</summary>
     [Test]
-    public async Task All_nodes_can_go_back_to_a_release_that_has_the_newest_cluster_version() =>
-        await WayBack.CheckAsync(await Release.PreviousAsync(), upgradedNodes: 3);
+    public async Task Two_of_three_nodes_can_go_back() =>
+        await WayBack.CheckAsync(await Release.PreviousAsync(), upgradedNodes: 2);
 
     [Test]
     public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other()

@@ -12,7 +12,8 @@ namespace XCron.Daemon.Definitions;
 internal static class CreateCommandEncoder
 {
     /// <summary>A whole command that creates one task.</summary>
-    public static byte[] EncodeOne(in TaskDraft task, long nowMs)
+    /// <param name="definition">The encoded definition, in the command.</param>
+    public static byte[] EncodeOne(in TaskDraft task, long nowMs, out ReadOnlySpan<byte> definition)
     {
         var definitionBytes = task.EncodedBytes;
         var taskBytes = TaskBytes(definitionBytes, in task, nowMs);
@@ -20,7 +21,8 @@ internal static class CreateCommandEncoder
         var command = new byte[WireWriter.SizeOfBytes(createBytes)];
         var writer = new WireWriter(command);
         writer.WriteLength(TaskCommand.CreateFieldNumber, createBytes);
-        WriteTask(ref writer, taskBytes, definitionBytes, in task, nowMs);
+        var definitionStart = WriteTask(ref writer, taskBytes, definitionBytes, in task, nowMs);
+        definition = command.AsSpan(definitionStart, definitionBytes);
         return command;
     }
 

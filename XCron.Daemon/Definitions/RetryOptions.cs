@@ -15,7 +15,7 @@ internal static class RetryOptions
         task.Has(TaskFields.RetryFor) || FindCounting(in task) is not null;
 
     /// <summary>Completes the fields of a create or an update. Returns the error, or null.</summary>
-    /// <param name="defaultForMs">What a one-time task without retry gets, or 0.</param>
+    /// <param name="defaultForMs">The retry.for of a task without retry, or 0 for the usual count.</param>
     public static ApiError? Complete(ref TaskDraft task, long defaultForMs)
     {
         var counting = FindCounting(in task);
@@ -24,16 +24,11 @@ internal static class RetryOptions
             return ApiError.BadRequest(TaskRefusals.RetryForWithCount(counting.Path));
         }
 
-        if (!task.IsOneShot && task.IsSet(TaskFields.RetryFor))
-        {
-            return ApiError.BadRequest(TaskRefusals.RetryForPeriodic);
-        }
-
         // The request decides which of the two the task has. The fields of the other are cleared, such as the stored
         // retry.for of a task whose update gives max_attempts.
         if (counting is not null)
             task.Set(TaskFields.RetryFor, 0);
-        else if (defaultForMs != 0 && task.IsOneShot && TakesDefault(in task))
+        else if (TakesDefault(in task))
             task.Set(TaskFields.RetryFor, defaultForMs);
 
         // A task that counts its attempts stores all three fields. Those without a value get their defaults.
@@ -43,9 +38,14 @@ internal static class RetryOptions
         return CompleteBackoff(ref task);
     }
 
-    /// <summary>Whether a create gives no field of retry, or an update has "retry": null.</summary>
-    private static bool TakesDefault(in TaskDraft task) =>
-        task.IsUpdate ? task.IsReset(TaskFields.Retry) : !AreGiven(in task);
+    /// <summary>Whether a create gives no field of retry, or an update takes away all that the task had.</summary>
+    private static bool TakesDefault(in TaskDraft task)
+    {
+        if (!task.IsUpdate)
+            return !AreGiven(in task);
+        var losesRetryFor = task.IsReset(TaskFields.RetryFor) && !task.IsSet(TaskFields.MaxAttempts);
+        return losesRetryFor || task.IsReset(TaskFields.Retry);
+    }
 
     private static NumberField? FindCounting(in TaskDraft task)
     {

@@ -4,51 +4,65 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Definitions;
 
 /// <summary>
-/// Decides whether a request has the same definition as a stored task. The case of header names is ignored, and so is
-/// the field "set" if the request leaves it out.
+/// Decides whether a request has the same definition as a stored task. Creates, replaces and imports all ask here.
 /// </summary>
+/// <remarks>
+/// A default can change between a create and its repetition: by an upgrade, by a setting, or because another node
+/// answers. So a field that the request leaves out matches every value that it can have got as a default.
+/// </remarks>
 internal static class SameDefinition
 {
-    /// <param name="repeated">The definition of a request.</param>
+    /// <param name="repeated">The complete definition of a request.</param>
     /// <param name="first">The definition of the task.</param>
+    /// <param name="chosen">What the request has written itself.</param>
     /// <param name="laterMs">How much later the request came. A start or end such as "+30m" is that much later.</param>
-    /// <param name="hasRetry">False if the request has left retry to default_retry_for, which may have changed.</param>
-    public static bool Is(EncodedDefinition repeated, EncodedDefinition first, long laterMs = 0, bool hasRetry = true)
+    public static bool Is(
+        EncodedDefinition repeated, EncodedDefinition first, Chosen chosen = Chosen.All, long laterMs = 0)
     {
         if (repeated.Bytes.SequenceEqual(first.Bytes))
             return true;
-        var requested = InLowerCase(repeated);
-        var stored = InLowerCase(first);
+        var requested = TaskDraft.Decode(repeated.Bytes.ToArray());
+        var stored = TaskDraft.Decode(first.Bytes.ToArray());
 
-        // Each difference that does not count is removed by copying the stored value.
-        if (requested.StartAtMs - stored.StartAtMs == laterMs)
-            requested.StartAtMs = stored.StartAtMs;
-        if (requested.EndAtMs - stored.EndAtMs == laterMs)
-            requested.EndAtMs = stored.EndAtMs;
-        if (requested.Set.Length == 0)
-            requested.Set = stored.Set;
-        if (!hasRetry && requested.Type == TaskType.OneShot && MayHaveDefaultRetry(stored))
+        // Each difference that does not count is removed by taking the stored value.
+        TaskDefaults.Keep(ref requested, chosen, in stored);
+        foreach (var time in (ReadOnlySpan<TaskField>)[TaskFields.StartAt, TaskFields.EndAt])
         {
-            requested.RetryForMs = stored.RetryForMs;
-            requested.MaxAttempts = stored.MaxAttempts;
-            requested.MinBackoffMs = stored.MinBackoffMs;
-            requested.MaxBackoffMs = stored.MaxBackoffMs;
+            if (requested.Number(time) - stored.Number(time) == laterMs)
+                requested.Take(time, in stored);
         }
 
-        return requested.Equals(stored);
+        if (TaskCalendar.DayOffOf(in requested) == TaskCalendar.DayOffOf(in stored))
+            requested.Take(TaskFields.DayOff, in stored);
+        if (!chosen.HasFlag(Chosen.Timeout) && MayHaveDefaultTimeout(in stored))
+            requested.Take(TaskFields.Timeout, in stored);
+        if (!chosen.HasFlag(Chosen.Retry) && MayHaveDefaultRetry(in stored))
+        {
+            foreach (var field in TaskFields.Retry.Group.Fields)
+                requested.Take(field, in stored);
+        }
+
+        return InLowerCase(in requested).Equals(InLowerCase(in stored));
     }
 
-    /// <summary>
-    /// Whether a create without retry can have stored these fields: either a retry.for from some value of
-    /// default_retry_for, or the usual count and waits if that setting was 0.
-    /// </summary>
-    private static bool MayHaveDefaultRetry(TaskDefinition task) => task.RetryForMs != 0
-        || (task.MaxAttempts == TaskFields.MaxAttempts.Default && task.MinBackoffMs == TaskFields.MinBackoff.Default
-            && task.MaxBackoffMs == TaskFields.MaxBackoff.Default);
+    private static bool MayHaveDefaultTimeout(in TaskDraft task) =>
+        task.Number(TaskFields.Timeout) == TaskFields.Timeout.Default
+        || (!task.IsOneShot && task.Number(TaskFields.Timeout) == EncodedDefinition.LongTimeoutMs);
 
-    private static TaskDefinition InLowerCase(EncodedDefinition encoded)
+    /// <summary>A one-time task can have any value of default_retry_for. Before 0.11, a default was a count.</summary>
+    private static bool MayHaveDefaultRetry(in TaskDraft task)
     {
-        var definition = EncodedDefinition.Decode([.. encoded.Bytes]);
+        if (task.IsSet(TaskFields.RetryFor))
+            return task.IsOneShot || task.Number(TaskFields.RetryFor) == TaskDefaults.PeriodicRetryForMs;
+        return task.Number(TaskFields.MaxAttempts) == TaskFields.MaxAttempts.Default
+            && task.Number(TaskFields.MinBackoff) == TaskFields.MinBackoff.Default
+            && task.Number(TaskFields.MaxBackoff) == TaskFields.MaxBackoff.Default;
+    }
+
+    /// <summary>The case of the names of headers does not matter.</summary>
+    private static TaskDefinition InLowerCase(in TaskDraft task)
+    {
+        var definition = EncodedDefinition.Decode(task.Encode());
         foreach (var header in definition.Headers)
             header.Name = header.Name.ToLowerInvariant();
         return definition;

@@ -20,22 +20,23 @@ internal static class TaskCalendar
         if (task.IsSet(TaskFields.Calendar))
         {
             terms = new CalendarTerms(
-                task.Text(TaskFields.Calendar),
-                (DayOff)task.Number(TaskFields.DayOff),
-                task.Number(TaskFields.WorkingDays));
+                task.Text(TaskFields.Calendar), DayOffOf(in task), task.Number(TaskFields.WorkingDays));
             return Check(terms.Value, schedule);
         }
 
         terms = null;
         if (task.IsSet(TaskFields.WorkingDays))
             return NeedsCalendar(TaskFields.WorkingDays);
-
-        // A request that gives the default of day_off stores nothing, so only Has finds it.
-        return task.IsSet(TaskFields.DayOff) || task.Has(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff) : null;
+        return task.IsSet(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff) : null;
     }
 
     public static ApiError? Check(CalendarTerms terms, ISchedule schedule) =>
         terms.RuleBy(CalendarTerms.EveryDay).Check(schedule) is { } message ? ApiError.BadRequest(message) : null;
+
+    public static DayOff DayOffOf(in TaskDraft task) => (DayOff)TaskFields.DayOff.PositionIn(in task);
+
+    /// <summary>Whether the task says "skip" itself. Without day_off, it skips too.</summary>
+    public static bool HasChosenSkip(in TaskDraft task) => task.Number(TaskFields.DayOff) == CalendarTerms.ChosenSkip;
 
     public static ApiError NeedsCalendar(TaskField field) => ApiError.BadRequest(
         ScheduleRefusals.NeedsCalendar(field.Name));
@@ -45,7 +46,7 @@ internal static class TaskCalendar
     /// one, and is handled by <see cref="SetPlan"/>.
     /// </summary>
     public static bool IsSameRule(in TaskDraft task, in TaskDraft before) =>
-        task.IsSame(TaskFields.DayOff, in before) && task.IsSame(TaskFields.WorkingDays, in before)
+        DayOffOf(in task) == DayOffOf(in before) && task.IsSame(TaskFields.WorkingDays, in before)
         && (task.IsSet(TaskFields.Calendar) || !before.IsSet(TaskFields.Calendar));
 
     /// <summary>

@@ -147,6 +147,14 @@ internal struct TaskDraft
     /// <summary>Treats the field as part of the request.</summary>
     public void MarkGiven(TaskField field) => _given |= Bit(field);
 
+    /// <summary>Gives the field the value that it has in another task, as if the request had that value.</summary>
+    public void Take(TaskField field, in TaskDraft other)
+    {
+        Change(field) = other._values[field.Index];
+        _given |= Bit(field);
+        _reset &= ~Bit(field);
+    }
+
     /// <summary>Gives the field its default. <see cref="Has"/> is false for it from then on.</summary>
     public void Reset(TaskField field)
     {

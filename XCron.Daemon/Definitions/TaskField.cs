@@ -33,6 +33,12 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <summary>Whether queries and exports show the field also when it has its default.</summary>
     public bool IsAlwaysShown { get; init; }
 
+    /// <summary>If a task has that other field, this one is shown also when nothing is stored for it.</summary>
+    public TaskField? ShownWith { get; init; }
+
+    /// <summary>The default in words, if <see cref="TaskDefaults"/> decides it.</summary>
+    public string? ByDefault { get; init; }
+
     /// <summary>Why a one-time task cannot have the field, as a text after "a one-time task". Null if it can.</summary>
     public Wording? NotForOneShot { get; init; }
 
@@ -81,8 +87,14 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <summary>Writes the value as a request would give it.</summary>
     public abstract void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view);
 
-    public virtual bool IsShown(in TaskDraft task, TaskView view) => Number != NotStored
-        && (task.IsSet(this) || (IsAlwaysShown && (NotForOneShot is null || !task.IsOneShot)));
+    public virtual bool IsShown(in TaskDraft task, TaskView view)
+    {
+        if (Number == NotStored)
+            return false;
+        if (task.IsSet(this) || (ShownWith is not null && task.IsSet(ShownWith)))
+            return true;
+        return IsAlwaysShown && (NotForOneShot is null || !task.IsOneShot);
+    }
 
     /// <summary>Gives the field its default, for null in an update.</summary>
     public virtual void Reset(ref TaskDraft task) => task.Reset(this);
@@ -97,7 +109,7 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
         },
         _ => new Field(name, type, expected)
         {
-            Doc = DefaultText is { } text ? $"{Doc} By default {text}." : Doc,
+            Doc = (ByDefault ?? DefaultText) is { } text ? $"{Doc} By default {text}." : Doc,
             IsRequired = use == FieldUse.Create && IsRequired,
             IsNullable = use == FieldUse.Update && !IsRequired && !IsOnlyInUpdate && NotInUpdate is null,
             RefusesNull = use == FieldUse.Update && IsRequired,

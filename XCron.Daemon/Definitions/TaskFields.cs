@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.Text.Errors;
 using static XCron.Proto.Tasks.TaskDefinition;
@@ -59,6 +60,8 @@ internal static class TaskFields
     public static readonly SecondsField Timeout = new("timeout", TimeoutMsFieldNumber, 100, 1800 * SecondMs)
     {
         Doc = "The time limit for one attempt, including the connection.",
+        ByDefault = "600 for a periodic task that is due hourly or more rarely and has neither async nor a queue, and "
+            + "otherwise 30",
         Default = 30 * SecondMs,
         StoresDefault = true,
         IsAlwaysShown = true,
@@ -107,8 +110,8 @@ internal static class TaskFields
     public static readonly TextField Timezone =
         new("timezone", TimezoneFieldNumber, FieldRefusals.Timezone)
         {
-            Doc = "For type 1, by default the node's default_timezone, which is then stored with the task. For type 2, "
-                + "the zone of a date and time without an offset.",
+            Doc = "For type 1, a new task gets default_timezone, and an existing one keeps its zone. For type 2, the "
+                + "zone of a date and time without an offset.",
         };
 
     public static readonly ChoiceField Misfire = new("misfire", MisfireFieldNumber, "fire_once", "skip", "fire_all")
@@ -169,6 +172,8 @@ internal static class TaskFields
     public static readonly ChoiceField DayOff = new("day_off", DayOffFieldNumber, "skip", "next", "previous")
     {
         Doc = "With calendar: a due time on a day off is skipped, or moves to the next or previous working day.",
+        ByDefault = "skip, but the field is required if that would drop all runs of some month",
+        ChosenDefault = CalendarTerms.ChosenSkip,
         NotForOneShot = Calendar.NotForOneShot,
     };
 
@@ -192,7 +197,8 @@ internal static class TaskFields
 
     public static readonly FlagField OnlyLatest = new("only_latest", OnlyLatestFieldNumber, byDefault: false)
     {
-        Doc = "With done_within: a success counts for all earlier runs too, and a failure alone sends no alert.",
+        Doc = "For type 1: a success counts for all earlier runs too. With done_within, a failure alone sends no "
+            + "alert.",
     };
 
     public static readonly FlagField InOrder = new("in_order", InOrderFieldNumber, byDefault: false)
@@ -216,14 +222,15 @@ internal static class TaskFields
     public static readonly IntegerField MaxAttempts = new("max_attempts", MaxAttemptsFieldNumber, 1, 100)
     {
         Doc = "The highest number of attempts for each run.",
-        Default = 5,
+        ByDefault = "5 if the task has min_backoff or max_backoff",
+        Default = RetryTime.UsualAttempts,
         StoresDefault = true,
     };
 
     public static readonly SecondsField MinBackoff = new("min_backoff", MinBackoffMsFieldNumber, 100, DayMs)
     {
         Doc = "The wait before the first retry.",
-        Default = SecondMs,
+        Default = RetryTime.UsualMinBackoffMs,
         StoresDefault = true,
     };
 
@@ -231,14 +238,15 @@ internal static class TaskFields
         new("max_backoff", MaxBackoffMsFieldNumber, 100, DayMs, FieldRefusals.NotBelowMinBackoff)
         {
             Doc = "The longest wait before a retry.",
-            Default = 300 * SecondMs,
+            Default = RetryTime.UsualMaxBackoffMs,
             StoresDefault = true,
         };
 
     public static readonly SecondsField RetryFor = new("for", RetryForMsFieldNumber, SecondMs, 30 * DayMs)
     {
-        Doc = "For type 2, in place of the other fields: xcron keeps trying for this long after the first attempt. It "
-            + "chooses the waits itself, and spares a service that is down or overloaded.",
+        Doc = "In place of the other fields: xcron keeps trying for this long after the first attempt, and chooses "
+            + "the waits itself. For type 1, the retries also end when the next run is due.",
+        ByDefault = "an hour for type 1, and default_retry_for for type 2",
     };
 
     public static readonly ObjectField Retry = new(
@@ -264,7 +272,9 @@ internal static class TaskFields
 
     public static readonly FlagField MustReport = new("must_report", AsyncMustReportFieldNumber, byDefault: false)
     {
-        Doc = "Only a report makes a run a success. Any 2xx response other than 202 fails the attempt.",
+        Doc = "Only a report makes a run a success. Any 2xx response other than 202 fails the run.",
+        ByDefault = "true for a new task without expect and ok_status. An existing task keeps its value",
+        ShownWith = JobTimeout,
     };
 
     public static readonly ObjectField Async =

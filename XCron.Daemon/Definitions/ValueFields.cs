@@ -49,12 +49,18 @@ internal sealed class ChoiceField(string name, int number, params string[] words
     /// <summary>Whether the word itself is stored. The default is stored as none.</summary>
     public bool StoresWord { get; init; }
 
+    /// <summary>What is stored if a request writes the default, where that must differ from leaving it out.</summary>
+    public long ChosenDefault { get; init; }
+
     protected override string DefaultText => Encoding.UTF8.GetString(_utf8Words[0]);
 
     public override Field Describe(FieldUse use) => base.Describe(use) with { Choices = _choices };
 
     /// <summary>The index of a word among the choices, or -1.</summary>
     public int PositionOf(string word) => Array.FindIndex(_utf8Words, known => Ascii.Equals(known, word));
+
+    /// <summary>The index of the task's word. Not for a field with <see cref="StoresWord"/>.</summary>
+    public long PositionIn(in TaskDraft task) => task.Number(this) == ChosenDefault ? 0 : task.Number(this);
 
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {
@@ -68,12 +74,12 @@ internal sealed class ChoiceField(string name, int number, params string[] words
         if (StoresWord && choice > 0)
             task.Set(this, _utf8Words[choice]);
         else
-            task.Set(this, choice);
+            task.Set(this, choice == 0 ? ChosenDefault : choice);
         return true;
     }
 
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view) =>
-        json.WriteStringValue(StoresWord && task.IsSet(this) ? task.Bytes(this) : _utf8Words[task.Number(this)]);
+        json.WriteStringValue(StoresWord && task.IsSet(this) ? task.Bytes(this) : _utf8Words[PositionIn(in task)]);
 }
 
 /// <summary>True or false. What is stored is whether the value differs from the default.</summary>

@@ -126,7 +126,7 @@ internal static class PartOptions
         Version = DaemonVersion.Number,
         CompletedRetention = options.Get(Settings.CompletedRetention),
         FailedRetention = options.Get(Settings.FailedRetention),
-        DefaultRetryFor = options.Get(Settings.DefaultRetryFor),
+        DefaultRetryFor = options.DefaultRetryFor,
         MaxRequestBytes = options.Get(Settings.MaxRequestBytes),
         MonitorPort = options.Get(Settings.MonitorPort),
         LogUrl = options.Get(Settings.LogUrl),

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
+using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Cluster;
 using XCron.Proto.Cluster;
 using XCron.Raft;
@@ -77,6 +78,13 @@ internal sealed class PeerPoll(
                select name,
         ];
     }
+
+    /// <summary>The address of a member that has answered in the last turn, and has another default zone.</summary>
+    public string? FindMemberWithOtherZone() =>
+        (from answer in Answers
+         where answer.Reply.OtherSettings.Contains(Settings.DefaultTimezone.Label)
+         join member in raft.Membership.Members on answer.Id equals member.Id
+         select member.Address).FirstOrDefault();
 
     /// <summary>Call this from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)

@@ -470,7 +470,7 @@ internal sealed class Scheduler : IAsyncDisposable
         return new ApiParts
         {
             State = stateAccess,
-            Settings = PartOptions.Api(options),
+            Settings = PartOptions.Api(options) with { FindMemberWithOtherZone = _poll.FindMemberWithOtherZone },
             Budget = new MemoryBudget
             {
                 RefuseGrowth = moreBytes => RefuseUndecided() ?? _memory.Refusal(moreBytes),

@@ -85,7 +85,9 @@ internal sealed class SharedSettings(XCronOptions started)
         Add(Settings.Deny.Label, options.Get(Settings.Deny).Select(static network => network.ToString()));
         Add(Settings.ProxyHosts.Label, options.Get(Settings.ProxyHosts).Select(static host => host.Text));
         Add(Settings.HandOver.Label, [options.Get(Settings.HandOver).ToString()]);
-        Add(Settings.DefaultRetryFor.Label, [options.Get(Settings.DefaultRetryFor).ToString()]);
+
+        // Release 0.10 has another default, and sends it under the label. Under another name, the two are not compared.
+        Add("default_retry_for", [options.DefaultRetryFor.ToString()]);
         AddSecret(Settings.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
         AddSecret(Settings.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
         return new(secret, digests) { IsApiGuarded = options.IsApiGuarded };

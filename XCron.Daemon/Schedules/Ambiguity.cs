@@ -29,7 +29,7 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
 
     /// <summary>
     /// AWS has no seconds, so its two day fields stand where xcron has the hour and the month. A "?" there shows that
-    /// the words were written for AWS. Only such words can be <see cref="Verdict.RefusedIfNew"/>.
+    /// the words were written for AWS.
     /// </summary>
     private static bool LookLikeAws(string[] words) =>
         words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?");
@@ -79,9 +79,13 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
             return Found(Verdict.Refused, ScheduleRefusals.NumberedWeekday, OtherReadings(asQuartz, own));
         }
 
-        return OtherReadings(words, own) is [_, ..] others
-            ? Found(Verdict.Warning, ScheduleRefusals.Ambiguous, others)
-            : null;
+        if (OtherReadings(words, own) is not [_, ..] others)
+            return null;
+
+        // A "?" suggests Quartz or xxl-job, whose "2-6" would run from Tuesday to Saturday here.
+        return own.HasNumberedWeekday && words.Contains("?")
+            ? Found(Verdict.RefusedIfNew, ScheduleRefusals.NumberedWeekday, others)
+            : Found(Verdict.Warning, ScheduleRefusals.Ambiguous, others);
 
         Ambiguity Found(Verdict verdict, Wording what, List<Reading> readings) =>
             new(verdict, ScheduleRefusals.OfExpression(what),

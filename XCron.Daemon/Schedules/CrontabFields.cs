@@ -43,6 +43,10 @@ internal sealed class CrontabFields
     /// </summary>
     public required bool FollowsClock { get; init; }
 
+    /// <summary>Whether no hour and no day is left out. A month of 31 days shows each weekday and each date.</summary>
+    public bool HasEveryHour => Years is null && BitOperations.PopCount(Hours) == 24
+        && BitOperations.PopCount(Months) == 12 && BitOperations.PopCount(DaysOf(DayOfWeek.Monday, 31)) == 31;
+
     /// <summary>Whether it names only days from the 29th on, so that some months have none of them.</summary>
     public bool SkipsShortMonths => Signs.AreNone && (DaysOfMonth & ((1U << 29) - 1)) == 0;
 

@@ -29,6 +29,9 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
 
     public IReadOnlyList<CrontabFields> Lines => times.Lines;
 
+    /// <summary>False if it is due in every hour of every day, like "*/5 * * * *".</summary>
+    public bool DependsOnZone => !Lines.All(static line => line.HasEveryHour);
+
     public long NextAfter(long afterUnixMs)
     {
         var after = Math.Max(Earliest, ToSeconds(afterUnixMs));

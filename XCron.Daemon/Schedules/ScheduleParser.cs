@@ -67,7 +67,7 @@ internal static partial class ScheduleParser
 
     /// <summary>
     /// Returns the refusal of an expression that only tasks which already have it may keep, or null. Such an expression
-    /// was probably written for AWS, and then has a "?". Or it has a step that is longer than its field.
+    /// was probably written for AWS or Quartz, and then has a "?". Or it has a step that is longer than its field.
     /// </summary>
     public static BadExpression? RefuseIfNew(string expression)
     {

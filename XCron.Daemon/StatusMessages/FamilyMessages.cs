@@ -181,8 +181,8 @@ internal static class FamilyMessages
 
         Wording next = found.RunningOut
             ? new(
-                "Their time is running out, and those without any left are not sent at the resume.",
-                "它们的时间即将用尽，已用尽的在恢复时不会发送。")
+                "They have waited for long, and those whose deadline passes are not sent at the resume.",
+                "它们已等待很久，超过最晚开始时间的在恢复时不会发送。")
             : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
         var (action, advice, command) = AdviceForPaused(found, zone);
         return message.Advise(action, $"{next.English} {advice.English}", $"{next.Chinese}{advice.Chinese}", command);

@@ -24,7 +24,7 @@ internal sealed class CalendarDetectorTests : IDisposable
         await _world.Replica.ProposeAsync(TaskCommands.EncodeAlert(address));
         await _world.DoAsync("setCalendar", """{"name": "unused", "through": "2027-01-20"}""");
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-02-06"}""");
-        await _world.CreateAsync("pay", "0 9 1 * *", "\"calendar\": \"cn\"");
+        await _world.CreateAsync("pay", "0 9 1 * *", """ "calendar": "cn", "day_off": "skip" """);
         Assert.That(await NewsAsync(options, told: 0), Is.Null);
 
         _world.Clock.Advance(86_400_000);
@@ -81,7 +81,7 @@ internal sealed class CalendarDetectorTests : IDisposable
     {
         await DeliverAsync(told: 0);
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-20"}""");
-        await _world.CreateAsync("pay", "0 9 1 * *", "\"calendar\": \"cn\"");
+        await _world.CreateAsync("pay", "0 9 1 * *", """ "calendar": "cn", "day_off": "skip" """);
         await NewsAsync(new AlertOptions(), told: 0);
 
         _world.Clock.Advance(7 * 86_400_000);
@@ -94,7 +94,7 @@ internal sealed class CalendarDetectorTests : IDisposable
     public async Task A_calendar_that_is_extended_too_little_gets_no_all_clear()
     {
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-20"}""");
-        await _world.CreateAsync("pay", "0 9 1 * *", "\"calendar\": \"cn\"");
+        await _world.CreateAsync("pay", "0 9 1 * *", """ "calendar": "cn", "day_off": "skip" """);
         await NewsAsync(new AlertOptions(), told: 0);
         await DeliverAsync(told: 1);
 

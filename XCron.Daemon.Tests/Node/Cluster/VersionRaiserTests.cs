@@ -34,14 +34,25 @@ internal sealed class VersionRaiserTests
     }
 
     [Test]
-    public async Task A_silent_member_holds_up_only_the_raise_above_the_floor(CancellationToken cancellationToken)
+    public async Task A_silent_member_holds_up_the_raise_above_the_floor(CancellationToken cancellationToken)
     {
+        await ReachFloorAsync();
         Start(2, ClusterVersions.Newest);
 
         var outcome = await _raiser.RaiseAsync(cancellationToken);
 
         Assert.That((_state.Version, _raiser.AtFloor.IsCompleted), Is.EqualTo((_raiser.Floor, true)));
         Assert.That(outcome, Is.EqualTo(new MemberOutcome.Refused("node3:8899 does not respond (start or remove it)")));
+    }
+
+    [Test]
+    public async Task A_new_cluster_gets_the_newest_version_in_one_step_from_a_majority(CancellationToken token)
+    {
+        Start(2, ClusterVersions.Newest);
+
+        await _raiser.RaiseAsync(token);
+
+        Assert.That((_state.Version, _raft.Proposals), Is.EqualTo((ClusterVersions.Newest, 1)));
     }
 
     [Test]
@@ -88,6 +99,7 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task Members_that_are_old_or_down_are_named(CancellationToken cancellationToken)
     {
+        await ReachFloorAsync();
         Start(2, ClusterVersion.V08);
 
         Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Refused(
@@ -97,6 +109,7 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task An_earlier_answer_of_a_member_does_not_count(CancellationToken cancellationToken)
     {
+        await ReachFloorAsync();
         Start(2, ClusterVersions.Newest);
         await _raiser.RaiseAsync(cancellationToken);
         _dialer.Identities.Clear();
@@ -110,6 +123,7 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task Another_node_cannot_answer_for_a_member(CancellationToken cancellationToken)
     {
+        await ReachFloorAsync();
         Start(2, ClusterVersions.Newest);
         _dialer.Identities[InMemoryRaft.AddressOf(3)] = static () => Node(9, ClusterVersions.Newest);
 
@@ -142,6 +156,8 @@ internal sealed class VersionRaiserTests
 
         Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Done()));
     }
+
+    private async Task ReachFloorAsync() => await _raft.Propose(TaskCommands.EncodeRaise(_raiser.Floor));
 
     private void Start(ulong id, ClusterVersion version) => _dialer.Identities[InMemoryRaft.AddressOf(id)] =
         () => Node(id, version);

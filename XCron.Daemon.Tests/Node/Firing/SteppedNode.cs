@@ -35,6 +35,9 @@ internal sealed class SteppedNode : IDisposable
         _firing = new FiringPipeline(
             replica.Tasks, proposer, maySend ?? (static () => true), Self, options, clock, new CountingMetrics(),
             NullLogger.Instance, seed, target);
+
+        // The attempts are made without the dispatcher, so they have no slots to give away.
+        _firing.Maker.TryMoveSlow = static _ => false;
         replica.Observe(_firing);
     }
 

@@ -99,6 +99,7 @@ internal sealed class DayDrawer
 
     private TaskGroup WithRetries(TaskGroup group) => _random.Next(10) switch
     {
+        < 3 => group with { RetryForMs = TaskGroup.DefaultRetryForMs },
         < 6 => group with { RetryForMs = HourMs },
         < 7 => group with { RetryForMs = _isHarmless ? Seconds(500, 700) : Seconds(90, 240) },
         _ => group with { MaxAttempts = _isHarmless || Chance(50) ? 10 : 5 },

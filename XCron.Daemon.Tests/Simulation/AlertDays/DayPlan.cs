@@ -31,6 +31,9 @@ internal sealed record TaskGroup(string Prefix)
 {
     public const long PeriodMs = 60_000;
 
+    /// <summary>A task with this retry.for leaves retry out.</summary>
+    public const long DefaultRetryForMs = 86_400_000;
+
     /// <summary>When each of its tasks is due. Empty for a periodic task.</summary>
     public IReadOnlyList<long> DueMs { get; init; } = [];
 

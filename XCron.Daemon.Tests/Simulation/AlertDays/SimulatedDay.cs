@@ -81,7 +81,7 @@ internal sealed class SimulatedDay
             task["in_order"] = true;
             task["done_within"] = group.DoneWithinMs / 1000;
         }
-        else
+        else if (group.RetryForMs != TaskGroup.DefaultRetryForMs)
         {
             task["retry"] = group.RetryForMs > 0
                 ? new JsonObject { ["for"] = group.RetryForMs / 1000 }

@@ -8,11 +8,16 @@ internal sealed record ApiSettings
 {
     public const int DefaultMaxRequestBytes = 256 * 1024;
 
+    public static readonly TimeSpan UsualRetryFor = TimeSpan.FromHours(24);
+
     /// <summary>The reason why xcron may not call a URL, or null.</summary>
     public required Func<Uri, string?> RefuseTarget { get; init; }
 
     /// <summary>The time zone of periodic tasks without a timezone: default_timezone, or that of the machine.</summary>
     public required string DefaultTimezone { get; init; }
+
+    /// <summary>Returns the address of a member that answers and has another default zone, or null.</summary>
+    public Func<string?> FindMemberWithOtherZone { get; init; } = static () => null;
 
     /// <summary>The zone of the times in messages that belong to no schedule.</summary>
     public Zone DefaultZone => ZoneCatalog.TryFind(DefaultTimezone, out var zone) ? zone : Zone.Utc;
@@ -29,8 +34,8 @@ internal sealed record ApiSettings
     /// <summary>How long a failed or missed run of a daily task is a problem.</summary>
     public TimeSpan FailedRetention { get; init; } = TimeSpan.FromDays(14);
 
-    /// <summary>The retry.for of new one-time tasks without retry. Zero for none.</summary>
-    public TimeSpan DefaultRetryFor { get; init; }
+    /// <summary>The retry.for of new one-time tasks without retry.</summary>
+    public TimeSpan DefaultRetryFor { get; init; } = UsualRetryFor;
 
     /// <summary>How late a run can start before it counts as missed.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromMinutes(1);

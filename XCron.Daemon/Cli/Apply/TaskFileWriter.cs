@@ -5,6 +5,7 @@ using System.Text.Json;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Apply;
 
@@ -93,6 +94,21 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         return sets.SingleOrDefault() ?? $"{common[..(common.AsSpan().LastIndexOfAny("/:._-") + 1)]}tasks";
     }
 
+    /// <summary>Whether an apply gives the task this value if the file leaves it out.</summary>
+    private static bool IsDefault(TaskResponse task, (string Path, string Json) field)
+    {
+        if (field.Path == TaskFields.Timeout.Path)
+        {
+            // The default of a follower depends on its chain, so its timeout is always written.
+            var hasOwnLimit = task.Options.ContainsKey("async") || task.Options.ContainsKey("queue");
+            return (hasOwnLimit || ScheduleParser.ReadAfter(task.Format) is null)
+                && field.Json == SecondsField.Text(TaskDefaults.TimeoutMsOf(task.Format, hasOwnLimit));
+        }
+
+        // Without max_attempts, the task would get retry.for.
+        return field.Path != TaskFields.MaxAttempts.Path && Defaults.Contains(field);
+    }
+
     /// <summary>What a query shows for a task that was given no option.</summary>
     private static HashSet<(string, string)> ReadDefaults()
     {
@@ -105,7 +121,11 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         }
 
         var options = JsonElement.Parse(buffer.WrittenSpan).EnumerateObject();
-        return [.. options.SelectMany(static option => Flatten(option.Name, option.Value)).Select(KeyOf)];
+        return
+        [
+            .. options.SelectMany(static option => Flatten(option.Name, option.Value)).Select(KeyOf),
+            (TaskFields.RetryFor.Path, SecondsField.Text(TaskDefaults.PeriodicRetryForMs)),
+        ];
     }
 
     private static (string, string) KeyOf((string Path, JsonElement Value) field) =>
@@ -221,7 +241,7 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             where option.Key is not ("name" or "title" or "set")
             orderby option.Key == "callback"
             from field in Flatten(option.Key, option.Value.Parse())
-            where !Defaults.Contains(KeyOf(field))
+            where !IsDefault(task, KeyOf(field))
             select field;
         foreach (var (path, value) in fields)
         {

@@ -29,7 +29,7 @@ internal static class CreateTaskCommand
         Examples =
         [
             "xcron create pay/settle '0 1 * * *' http://pay/settle --done-within 5h",
-            "xcron create order/7 +30m http://shop/cancel --retry-for 24h --body @7.json",
+            "xcron create order/7 +30m http://shop/cancel --body @7.json",
             "xcron create warm '@every 5m' http://shop/ --method GET",
         ],
     };

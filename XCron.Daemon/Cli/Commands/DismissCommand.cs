@@ -109,7 +109,8 @@ internal static class DismissCommand
     /// <summary>The time that is meant without --at and --until. Throws if there is none, or more than one.</summary>
     private static async Task<Moment> FindOnlyAsync(Invocation cli, TaskResponse task)
     {
-        if (task.RetriesForTime && await RetryCommand.FindRetryingAsync(cli, task) is { } retrying)
+        if (task is { Outstanding: not > 0, IsInOrder: false }
+            && await RetryCommand.FindRetryingAsync(cli, task) is { } retrying)
             return retrying.ScheduledTime;
 
         var status = task.Outstanding > 0 ? "outstanding" : "failed";

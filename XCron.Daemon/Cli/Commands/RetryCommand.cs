@@ -40,7 +40,7 @@ internal static class RetryCommand
         var run = await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data)
             .TakeWhile(static run => run.IsOpen)
             .FirstOrDefaultAsync(static run => run.Error is not null, cli.Interrupt);
-        if (run is not null || task is not { RetriesForTime: true, State: "waiting", OpenFailure: null })
+        if (run is not null || task is not { Type: 2, RetriesForTime: true, State: "waiting", OpenFailure: null })
             return run;
         throw new CommandException(
             ExitCode.Failed, $"{task.Label} has had no attempt yet; xcron sends it when its service and queue take it")
@@ -75,7 +75,7 @@ internal static class RetryCommand
         // waits for its next attempt; the one that the node names in next_repair.
         if ((named?.Data.ScheduledTime ?? at) is { } time)
             return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
-        if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true })
+        if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true } or { Paused: true })
             && await FindRetryingAsync(cli, task) is { } open)
             return await RepairAsync(cli, task, new(task.TaskId, open.ScheduledTime) { RunId = open.RunId });
 

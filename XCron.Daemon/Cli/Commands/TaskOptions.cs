@@ -25,13 +25,13 @@ internal static partial class TaskOptions
         new("--header") { HelpName = "NAME:VALUE", Description = "A further header. Can be repeated" };
 
     private static readonly Option<string> Timeout =
-        Options.Text("--timeout", "DURATION", "For one attempt, such as 5m. Default: 30s");
+        Options.Text("--timeout", "DURATION", "For one attempt. Default: 10m if it runs at most hourly, else 30s");
 
     private static readonly Option<string> Attempts =
-        Options.Text("--attempts", "N", "How often a run is tried. Default: 5");
+        Options.Text("--attempts", "N", "How often a run is tried, in place of --retry-for");
 
     private static readonly Option<string> RetryFor =
-        Options.Text("--retry-for", "DURATION", "For a one-time task: keep trying this long, such as 24h");
+        Options.Text("--retry-for", "DURATION", "Keep trying this long. Default: 24h, or 1h if it is periodic");
 
     public static readonly Option<string> Timezone = Options.Text(
         "--timezone", "ZONE", "Such as Asia/Shanghai. Default: the node's for cron, and yours for a time");

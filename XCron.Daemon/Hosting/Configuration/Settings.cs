@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Api.Access;
+using XCron.Daemon.Api.Operations;
 using XCron.Daemon.BackupStores;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
@@ -62,8 +63,8 @@ internal static class Settings
 
     public static readonly TypedKey<string> DefaultTimezone = Add("default_timezone", "", ValueKinds.TimeZoneName(),
         "The time zone of periodic tasks without a timezone, such as \"Asia/Shanghai\". Empty: the time zone of the "
-        + "machine. After a change, an existing task keeps its time zone until an apply or a replace declares it "
-        + "without a timezone. That moves it to the new zone.");
+        + "machine. An existing task always keeps its zone. While the nodes differ in this zone, a new task that "
+        + "needs one must name it.");
 
     public static readonly TypedKey<TimeSpan> RequestTimeout = Add(
         "request_timeout", TimeSpan.FromSeconds(3), ValueKinds.Seconds(0.1m, 60),
@@ -171,9 +172,9 @@ internal static class Settings
         + "A periodic task with a timeout of 10 minutes and no queue counts for both limits only for 30 s.");
 
     public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
-        "callback.default_retry_for", TimeSpan.Zero, ValueKinds.SecondsOrZero(1, 2_592_000),
-        "The retry.for of new one-time tasks without retry, such as \"24h\": xcron then keeps trying for so long, and "
-        + "spares a service that is down. 0: such tasks get five attempts.");
+        "callback.default_retry_for", ApiSettings.UsualRetryFor, ValueKinds.SecondsOrZero(1, 2_592_000),
+        "The retry.for of new one-time tasks without retry: xcron keeps trying for so long, and spares a service that "
+        + "is down. 0 means 24 hours too.");
 
     public static readonly TypedKey<bool> HandOver = Add("callback.hand_over", true, ValueKinds.Flag(),
         "Whether this node gives its work to others if it cannot reach a service that they reach.");

@@ -23,6 +23,10 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>After loading, a zone whose id is in the machine's time zone database.</summary>
     public Zone DefaultTimezone { get; init; } = Zone.Utc;
 
+    /// <summary>Files that were copied from earlier releases have default_retry_for = 0.</summary>
+    public TimeSpan DefaultRetryFor =>
+        Get(Settings.DefaultRetryFor) is { Ticks: > 0 } span ? span : Settings.DefaultRetryFor.Default;
+
     /// <summary>Calculated from the limit of open files.</summary>
     public int MaxHttpConnections { get; init; } = FileDescriptors.MaxClients;
 

@@ -238,7 +238,7 @@ internal sealed class CallbackSender(
         var hasHungUp = body.End == ResponseEnd.Abandoned && !isStopped;
 
         // A script can send 2xx before it works. For an alert, and for ok_status, the status says everything.
-        var needsEnd = isSuccess && definition is not null;
+        var needsEnd = (isSuccess || answer.IsUnreported) && definition is not null;
         if (needsEnd && hasHungUp)
         {
             answer = answer.InDoubt(RunErrors.HungUp.With(definition!.TimeoutMs / 1000.0));

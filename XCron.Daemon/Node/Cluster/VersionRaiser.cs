@@ -7,7 +7,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>
-/// Raises the cluster version, first to the floor and then to the newest one. It asks the members outside the log,
+/// Raises the cluster version to the newest one, or else at least to the floor. It asks the members outside the log,
 /// because an old node stops at a raise that it does not know. Every node does this; a second raise changes nothing.
 /// Thread-safe.
 /// </summary>
@@ -80,8 +80,12 @@ internal sealed class VersionRaiser(
     /// <summary>Makes one attempt. It is done at once if the cluster already has the newest version.</summary>
     public async Task<MemberOutcome> RaiseAsync(CancellationToken cancellationToken)
     {
-        var outcome = await RaiseToAsync(Floor, cancellationToken);
-        return outcome is MemberOutcome.Done ? await RaiseToAsync(ClusterVersions.Newest, cancellationToken) : outcome;
+        // The API opens at the floor. A new cluster must not stop there, or its first tasks would get old defaults.
+        var outcome = await RaiseToAsync(ClusterVersions.Newest, cancellationToken);
+        if (outcome is not MemberOutcome.Refused || tasks.Version >= Floor)
+            return outcome;
+        var toFloor = await RaiseToAsync(Floor, cancellationToken);
+        return toFloor is MemberOutcome.Done ? outcome : toFloor;
     }
 
     private async Task<MemberOutcome> RaiseToAsync(ClusterVersion target, CancellationToken cancellationToken)
@@ -113,7 +117,7 @@ internal sealed class VersionRaiser(
     {
         var (membership, answers) = await AskMembersAsync(cancellationToken);
         var silent = answers.Where(static one => one.Version is null).Select(static one => one.Member).ToList();
-        if (target == Floor && AreFew(silent, membership.Voters) && AreFew(silent, membership.Outgoing))
+        if (tasks.Version < Floor && AreFew(silent, membership.Voters) && AreFew(silent, membership.Outgoing))
             silent.Clear();
         return
         [

@@ -13,7 +13,7 @@ internal static class SlowCalls
     /// <summary>The default timeout of all other tasks.</summary>
     public const long SlowAfterMs = 30_000;
 
-    public const long TimeoutMs = 600_000;
+    public const long TimeoutMs = EncodedDefinition.LongTimeoutMs;
 
     /// <summary>Whether the calls of this task can become slow.</summary>
     public static bool ArePossible(EncodedDefinition definition) =>

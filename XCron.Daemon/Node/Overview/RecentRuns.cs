@@ -28,7 +28,6 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
 
-    // Runs whose time is settled although their work may not be done, such as a success that a timeout cut off.
     private readonly DismissedFailures _dismissed = new(tasks);
     private readonly Lock _lock = new();
 

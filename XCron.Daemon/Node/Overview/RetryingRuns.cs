@@ -1,10 +1,11 @@
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Decides which retrying runs of one-time tasks are a problem. A run that has been retrying for late_after is one,
+/// Decides which retrying runs are a problem. A run that has been retrying for late_after is one,
 /// unless there is evidence that its service works. A deployment during a sale leaves thousands of such runs, which
 /// only wait for their turn. <see cref="UndoneRuns"/> creates an instance for each search.
 /// </summary>
@@ -28,6 +29,8 @@ internal sealed class RetryingRuns(
             return query.AlsoSuspended ? FindWithWorker(task) : null;
         if (unsent.Run is not { IsFailing: true } run)
             return null;
+        if (task.Definition.Type == TaskType.Periodic && !IsOwnNews(task, unsent))
+            return null;
         if (isPaused)
             return new(unsent.SinceMs, IsProblem: false) { IsPaused = true };
 
@@ -38,7 +41,7 @@ internal sealed class RetryingRuns(
         // After a resume or a start of this node, there is no evidence yet that the service works. If that time
         // is far in the future, the clock was set back since.
         var hasWatchedEnough = Math.Abs(nowMs - Math.Max(_watchedSinceMs, resumedMs)) >= _lateAfterMs;
-        var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
+        var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetriesForTime;
         return new(unsent.SinceMs, hasWatchedEnough && IsProblem(task, unsent, service, notes))
         {
             Last = run.LastAttempt,
@@ -53,6 +56,13 @@ internal sealed class RetryingRuns(
         task.IsRunning && task.ToRecord(queue: null).Runs.FindFailing() is { IsConfirmedByWorker: true } run
             ? new(UnsentRun.FailingSinceMs(run), IsProblem: false)
             : null;
+
+    /// <summary>
+    /// For a periodic task. If it is failing, that is its problem already. A task that is due each minute soon is, so
+    /// its retries count only when they have lasted.
+    /// </summary>
+    private bool IsOwnNews(in TaskFrame task, UnsentRun unsent) =>
+        HasLasted(unsent.SinceMs) && !task.ToRecord(queue: null).HasFailed;
 
     private bool IsProblem(in TaskFrame task, UnsentRun unsent, ServiceHealth service, RetryNotes notes)
     {

@@ -100,15 +100,14 @@ internal sealed class UndoneRuns
         if (untilMs == 0)
             return isHalfOver;
 
-        // Only a failure starts retry.for. Before that, it is just a measure of how long the run can wait.
+        // A resume gives the run another attempt, so retry.for is just a measure of how long the run can wait.
         var endMs = Math.Max(untilMs, nowMs);
-        var hasFailed = unsent.Run is { RetrySinceMs: not 0 };
-        return unsent.Deadline.IsOverAt(endMs) || (unsent.RetryTime.IsOverAt(endMs) && (hasFailed || isHalfOver));
+        return unsent.Deadline.IsOverAt(endMs) || (unsent.RetryTime.IsOverAt(endMs) && isHalfOver);
     }
 
     private static bool IsWanted(UndoneQuery query, in TaskFrame task)
     {
-        var isOnlyForOneTimeTasks = query.What is Undone.Retrying or Undone.Paused or Undone.Failed;
+        var isOnlyForOneTimeTasks = query.What is Undone.Paused or Undone.Failed;
         if (isOnlyForOneTimeTasks && task.Definition.Type != TaskType.OneShot)
             return false;
 
@@ -243,7 +242,7 @@ internal sealed class UndoneRuns
 /// <summary>The kinds of trouble that <see cref="UndoneRuns"/> searches for.</summary>
 internal enum Undone
 {
-    /// <summary>Runs of one-time tasks whose attempts fail. See <see cref="RetryingRuns"/>.</summary>
+    /// <summary>Runs whose attempts fail. See <see cref="RetryingRuns"/>.</summary>
     Retrying,
 
     /// <summary>Runs of one-time tasks that are overdue or retrying while their task is paused.</summary>

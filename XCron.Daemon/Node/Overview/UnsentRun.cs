@@ -3,7 +3,7 @@ using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>The run of a one-time task that has yet to be sent, or sent again, and the time that it has.</summary>
+/// <summary>The run of a task that has yet to be sent, or sent again, and the time that it has.</summary>
 /// <param name="Run">Null if the task has no open run yet.</param>
 /// <param name="SinceMs">When the run is due, or when its first failed attempt began.</param>
 /// <param name="RetryTime">Its retry.for.</param>

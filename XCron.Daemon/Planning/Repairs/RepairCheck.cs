@@ -246,7 +246,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     {
         var open = time.Latest?.Open;
         var isOfBackfill = time.Latest?.Marks.HasFlag(RunMarks.Backfill) == true;
-        var isLaterAttempt = open is not null && !Task.RetriesForTime;
+        var isLaterAttempt = open is not null && Task.Definition.RetryForMs == 0;
         if (Task.Definition.DeadlineMs == 0 || Task.Ordering.SendsEveryTime || isOfBackfill || isLaterAttempt)
             return null;
 

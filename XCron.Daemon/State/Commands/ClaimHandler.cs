@@ -66,8 +66,9 @@ internal static class ClaimHandler
             return false;
 
         // OneTimeRules is a fast path for the usual start of a one-time task. It returns null for all other claims.
+        var hasFallback = claim.Action == ClaimAction.Expire && tables.HasFallback(record);
         var after = OneTimeRules.Start(record, claim, session, nowMs, tables.Version)
-            ?? ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs, tables.Version);
+            ?? ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs, tables.Version, hasFallback);
         if (after is null)
             return false;
 

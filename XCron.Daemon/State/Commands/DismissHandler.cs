@@ -246,7 +246,9 @@ internal static class DismissHandler
     {
         if (record.Ordering.DismissalStopsSending)
             after = OrderRules.EndDismissed(after, command);
-        if (record.RetriesForTime)
+        else if (tables.Version.Has(Rule.RetriesObeyPeople))
+            after = OrderRules.SkipDismissed(RetryWindow.EndDismissed(after, command), command);
+        else if (record.RetriesForTime)
             after = RetryWindow.EndDismissed(after, command);
 
         // The person who has dismissed an old failure may still want to look at it, so the task expires anew.

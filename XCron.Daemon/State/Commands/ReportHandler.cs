@@ -17,7 +17,7 @@ internal static class ReportHandler
             throw new InvalidDataException($"This version does not know the status {(int)report.Status} of a report.");
 
         var record = tables.Tasks.Find(new TaskId(report.TaskId));
-        var (code, after) = ReportRules.Judge(record, report, tables.Version);
+        var (code, after) = ReportRules.Judge(record, report, tables.Version, tables.HasFallback(record));
         if (after is not null)
             tables.Change(record!, after);
         return new ApplyResult(code);

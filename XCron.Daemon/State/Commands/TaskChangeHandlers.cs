@@ -68,15 +68,15 @@ internal static class PauseHandler
             tables.Backfills.Paused(record.Id, BackfillWords.Pause);
 
         // Pausing a paused task is no error, because a client that got no response repeats its call.
-        var changesTask = !record.IsPausedWithoutEnd && record.CanPause;
+        var changesTask = !record.IsPausedWithoutEnd && record.CanPause(tables.Version);
         if (!changesTask && !stopsBackfill && !record.IsPausedOnPurpose)
             return new ApplyResult(ResultCode.NothingToPause);
 
         // The details of the pause say who has paused the task and when. They are null if the command has no author. A
-        // pause with an end, or of a task with retry.for, always gets details.
+        // pause with an end always gets details. So does one that holds the run of a one-time task, which can finish.
         var pause = tables.Changes.Pause;
-        var untilMs = MaySetEnd(record) ? command.UntilMs : 0;
-        if (untilMs != 0 || record.RetriesForTime)
+        var untilMs = MaySetEnd(record, tables.Version) ? command.UntilMs : 0;
+        if (untilMs != 0 || record.RetriesForTime || (!record.HasFuture && tables.Version.Has(Rule.RetriesObeyPeople)))
         {
             pause ??= new PauseMessage();
             pause.UntilMs = untilMs;
@@ -115,9 +115,9 @@ internal static class PauseHandler
     /// Whether a pause command may set the end of the pause. It may for a new pause, and for a pause that has an end
     /// already. If another person, a restore or a service has paused the task without an end, it stays that way.
     /// </summary>
-    public static bool MaySetEnd(TaskRecord record)
+    public static bool MaySetEnd(TaskRecord record, ClusterVersion version)
     {
-        var isNewPause = record is { Phase: not TaskPhase.Paused, CanPause: true };
+        var isNewPause = record.Phase != TaskPhase.Paused && record.CanPause(version);
         return isNewPause || record.Pause is { UntilMs: not 0 };
     }
 
@@ -137,7 +137,7 @@ internal static class PauseHandler
         {
             Revision = record.Revision + 1,
             Phase = TaskPhase.Scheduled,
-            Runs = record.Runs.Map(static run => run with { IsHeld = false }),
+            Runs = record.Runs.Map(run => RetryWindow.Resume(record, run, command.NowMs, version)),
         };
         if (!command.ReplacesDue)
             return after;

@@ -11,6 +11,9 @@ namespace XCron.Daemon.State.Encodings;
 /// </param>
 internal readonly record struct CalendarTerms(string Name, DayOff DayOff, long WorkingDays)
 {
+    /// <summary>The stored day_off of a task whose request says "skip". It is 0 if the request leaves it out.</summary>
+    public const int ChosenSkip = 3;
+
     private const int MaxPosition = WorkRule.MaxPosition;
 
     /// <summary>A calendar without days off. It is used where the days do not matter, or are not known yet.</summary>

@@ -19,6 +19,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>How many runs a task remembers unless it has keep_runs.</summary>
     public const int DefaultKeptRuns = 20;
 
+    /// <summary>The default timeout of a task that runs rarely. After 30 s, a nightly job would start again.</summary>
+    public const long LongTimeoutMs = 10 * 60 * 1000;
+
     public ReadOnlySpan<byte> Bytes { get; } = bytes;
 
     /// <summary>Whether there is no definition, as before a create and after a delete.</summary>
@@ -65,6 +68,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
     public bool IsSentAtMostOnce => MaxAttempts == 1;
 
+    /// <summary>0 for a task with retry.for.</summary>
     public int MaxAttempts => NumberAt(DefinitionTag.MaxAttempts);
 
     public long TimeoutMs => LongAt(DefinitionTag.TimeoutMs);
@@ -73,6 +77,12 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     /// <summary>The option retry.for. 0 for a task whose retries end after max_attempts.</summary>
     public long RetryForMs => LongAt(DefinitionTag.RetryForMs);
+
+    /// <summary>
+    /// Whether it is a one-time task with retry.for. Only the retries of such tasks use the node's budget, and their
+    /// time can end while they wait for it.
+    /// </summary>
+    public bool RetriesForTime => Type == TaskType.OneShot && RetryForMs != 0;
 
     /// <summary>How late a run may start. 0 means no limit.</summary>
     public long DeadlineMs => LongAt(DefinitionTag.DeadlineMs);
@@ -118,9 +128,11 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
         Type != TaskType.OneShot && BytesAt(DefinitionTag.Calendar) is [_, ..] name
             ? new CalendarTerms(
                 Encoding.UTF8.GetString(name),
-                (DayOff)NumberAt(DefinitionTag.DayOff),
+                HasChosenSkip ? DayOff.Skip : (DayOff)NumberAt(DefinitionTag.DayOff),
                 Find(DefinitionTag.WorkingDays) is { AtEnd: false } days ? (long)days.ReadVarint() : 0)
             : null;
+
+    public bool HasChosenSkip => NumberAt(DefinitionTag.DayOff) == CalendarTerms.ChosenSkip;
 
     public ScheduleTerms Terms
     {

@@ -49,15 +49,14 @@ internal static class ClaimRules
         && !record.IsNeverSwept;
 
     /// <summary>Whether the next attempt of a run is due, and would be made if no pause held it back.</summary>
-    public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs)
+    public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs, ClusterVersion version)
     {
         if (!run.WaitsForSending(nowMs))
             return false;
         if (run.State == RunState.GivenBack && !MaySendAgain(record, run))
             return false;
 
-        var isTooLate = record.RetriesForTime && RetryWindow.LastStartMs(record, run, ClusterVersions.Newest) < nowMs;
-        return !isTooLate;
+        return nowMs <= RetryWindow.LastStartMs(record, run, version);
     }
 
     /// <summary>
@@ -67,9 +66,10 @@ internal static class ClaimRules
     public static bool MaySendAgain(TaskRecord record, OpenRun run) =>
         run.IsUnsent || !record.Definition.IsSentAtMostOnce;
 
+    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
     public static TaskRecord? Grant(
         TaskRecord record, ClaimRun claim, OwnerSession session, Ownership owners, long nowMs,
-        ClusterVersion version) =>
+        ClusterVersion version, bool hasFallback = false) =>
         claim.Action switch
         {
             ClaimAction.Start => DueRules.Start(record, claim, session, nowMs, version),
@@ -82,7 +82,8 @@ internal static class ClaimRules
             ClaimAction.StartQueued => DueRules.StartQueued(record, claim, session, nowMs, version),
             ClaimAction.SkipQueued => DueRules.SkipQueued(record, claim, session, nowMs),
             ClaimAction.Replan => DueRules.Replan(record, claim, session, nowMs),
-            ClaimAction.Expire => JobRules.Expire(record, RunOf(record, claim), nowMs, claim.ExpireAtMs, version),
+            ClaimAction.Expire =>
+                JobRules.Expire(record, RunOf(record, claim), nowMs, claim.ExpireAtMs, version, hasFallback),
             ClaimAction.Finish => FollowerRules.Finish(record, nowMs, claim.ExpireAtMs),
             ClaimAction.SkipWaiting => SkipWaiting(record, claim, session, nowMs),
             ClaimAction.EndRetries => RetryWindow.End(record, claim, owners, nowMs, version),

@@ -128,7 +128,8 @@ internal static class FinishRules
     {
         // With a retry time, the run is sent again and keeps its slot meanwhile. With in_order, that could go on for
         // ever. So after max_attempts, it gets no retry time, and waits until a worker reports or the job expires.
-        var isLeftToExpire = record.Ordering.HasEndlessRetries && run.Failures + 1 >= record.Definition.MaxAttempts;
+        var isLeftToExpire =
+            record.Ordering.HasEndlessRetries && run.Failures + 1 >= RetryTime.AttemptsUntilFailing(record);
         var accepted = WorkRules.Fail(run, result).Accept(attempt.EndMs, record.Queue?.Name ?? "");
         return record.WithRun(accepted with { RetryAtMs = isRetried && !isLeftToExpire ? attempt.RetryAtMs : 0 });
     }

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -58,7 +57,7 @@ internal static class JobRules
     /// <summary>Fails the attempt of a worker that is silent or has used up its time. Otherwise returns null.</summary>
     /// <remarks><paramref name="expireAtMs"/> is when the task is removed if this finishes it.</remarks>
     public static TaskRecord? Expire(
-        TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
+        TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version, bool hasFallback)
     {
         if (run is not { Job: { } job })
             return null;
@@ -74,7 +73,8 @@ internal static class JobRules
         var error = isSilent
             ? RunErrors.JobSilent.With($"{since:s}Z", job.HeartbeatMs / 1000.0)
             : RunErrors.JobTimeout.With(job.TimeoutMs / 1000.0);
-        return Fail(record, run, error, Work.InDoubt, MayRetry(record, run, version), nowMs, expireAtMs);
+        var mayRetry = RunEnding.MayRetry(record, run, version, hasFallback);
+        return Fail(record, run, error, Work.InDoubt, mayRetry, nowMs, expireAtMs);
     }
 
     /// <summary>
@@ -95,24 +95,19 @@ internal static class JobRules
             ProgressMillionths = (int)Math.Round((run.Job.Progress ?? 0) * FinishedRun.Whole),
         };
 
-        var retryAtMs = mayRetry ? PlanRetry(record, run, nowMs) : 0;
+        var retryAtMs = mayRetry ? PlanRetry(record, run, work, nowMs) : 0;
         return retryAtMs != 0
             ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))
             : RunEnding.End(record, failure, expireAtMs);
     }
 
-    /// <summary>A run is not retried after a later due time has come.</summary>
-    public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version) =>
-        !RunEnding.HasNextCome(record, run, version)
-        && (version.Has(Rule.OvertakenRuns) || !HasLaterRunEnded(record, run));
-
     /// <summary>The time of the next attempt, or 0 if there is none.</summary>
-    private static long PlanRetry(TaskRecord record, OpenRun run, long nowMs)
+    private static long PlanRetry(TaskRecord record, OpenRun run, Work work, long nowMs)
     {
         // The state has no random numbers, so the jitter is derived from the task's id and the time.
         const int Steps = 1000;
         var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
-        var failed = new RetryTime.Attempt(StartMs: run.ClaimedMs, EndMs: nowMs);
+        var failed = new RetryTime.Attempt(StartMs: run.ClaimedMs, EndMs: nowMs, Work: work);
         return RetryTime.Of(EncodedDefinition.Decode(record.DefinitionBytes), record, run, failed, chance);
     }
 
@@ -127,7 +122,7 @@ internal static class JobRules
             return earlier.Secrets;
 
         var secrets = earlier.Secrets.Span;
-        var hasUnlimitedAttempts = record.Ordering.HasEndlessRetries || record.RetriesForTime;
+        var hasUnlimitedAttempts = record.Ordering.HasEndlessRetries || record.Definition.RetryForMs != 0;
         if (!hasUnlimitedAttempts || secrets.Length < MaxSecretsBytes)
             return ByteString.CopyFrom([.. secrets, .. newSecret.Span]);
 
@@ -136,11 +131,4 @@ internal static class JobRules
         var latest = secrets[^(MaxSecretsBytes - (2 * ReportToken.SecretBytes))..];
         return ByteString.CopyFrom([.. first, .. latest, .. newSecret.Span]);
     }
-
-    /// <summary>
-    /// Whether the history has a later time than the run's. Release 0.3 decided by this, and so mistook a later manual
-    /// run for a later due time.
-    /// </summary>
-    private static bool HasLaterRunEnded(TaskRecord record, OpenRun run) =>
-        run.IsFromSchedule && new RecordAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

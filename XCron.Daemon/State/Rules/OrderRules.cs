@@ -50,7 +50,7 @@ internal static class OrderRules
     {
         if (after.Run is not { Failures: > 0, LastAttempt: { } attempt } run)
             return null;
-        if (!after.Ordering.RetriesUntilDone(run) || run.Failures < after.Definition.MaxAttempts)
+        if (!after.Ordering.RetriesUntilDone(run) || run.Failures < RetryTime.AttemptsUntilFailing(after))
             return null;
 
         var hasJustFailed = attempt != before.Runs.Find(run.Sequence)?.LastAttempt;
@@ -65,11 +65,13 @@ internal static class OrderRules
 
     /// <summary>
     /// Whether retryRun can bring the next attempt of an open run forward, or give it a new body. This also applies to
-    /// a task with retry.for.
+    /// a task with retry.for, and to a retry that a pause holds.
     /// </summary>
     public static bool CanHasten(TaskRecord task, OpenRun run, ClusterVersion version)
     {
-        if (!task.Ordering.RetriesUntilDone(run) && !task.RetriesForTime)
+        var hasLongWaits =
+            version.Has(Rule.RetriesObeyPeople) && run.IsFailing && (run.IsHeld || task.Definition.RetryForMs != 0);
+        if (!task.Ordering.RetriesUntilDone(run) && !task.RetriesForTime && !hasLongWaits)
             return false;
 
         // A pause holds the run, and retryRun lets it have an attempt.
@@ -142,14 +144,25 @@ internal static class OrderRules
             task = RunEnding.MoveToHistory(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
         }
 
-        if (task.Skips(task.QueuedDueMs))
-        {
-            var queued = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
-            task = RunEnding.Miss(task, queued, SkipReason.Dismissed, command.NowMs, RunEnding.NoNode);
-            task = task with { QueuedDueMs = 0 };
-        }
-
+        task = SkipQueuedIfDismissed(task, command);
         return RunEnding.FinishTaskIfIdle(task, RunEnding.PhaseAfterSkip(task), command.ExpireAtMs);
+    }
+
+    /// <summary>
+    /// For a watched task that is not in order: a dismissed time that has come gets no run either. For example, the
+    /// task is paused, and a person books Monday by hand and dismisses it. The resume must not send Monday.
+    /// </summary>
+    public static TaskRecord SkipDismissed(TaskRecord task, DismissRun command)
+    {
+        var lastMs = Math.Min(Math.Max(command.ScheduledMs, command.UntilMs), command.NowMs);
+        var isStillToSend = task.IsStillDue(lastMs) || (task.QueuedDueMs != 0 && task.QueuedDueMs <= lastMs);
+        if (task.Ledger is not { } ledger || !isStillToSend || lastMs <= ledger.SkipUntilMs)
+            return task;
+        task = task with { Ledger = ledger with { SkipUntilMs = lastMs } };
+        return task.Skips(task.QueuedDueMs)
+            ? RunEnding.FinishTaskIfIdle(
+                SkipQueuedIfDismissed(task, command), RunEnding.PhaseAfterSkip(task), command.ExpireAtMs)
+            : task;
     }
 
     /// <summary>Adapts the ledger to an update that switches the option on or off.</summary>
@@ -182,6 +195,17 @@ internal static class OrderRules
             || task.Runs.Any(static run => run.Marks.HasFlag(RunMarks.Dismissed));
 
         bool IsSettledAndSent(long timeMs) => timeMs != 0 && timeMs <= ledger.SettledUntilMs && !task.Skips(timeMs);
+    }
+
+    private static TaskRecord SkipQueuedIfDismissed(TaskRecord task, DismissRun command)
+    {
+        if (!task.Skips(task.QueuedDueMs))
+            return task;
+        var queued = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
+        return RunEnding.Miss(task, queued, SkipReason.Dismissed, command.NowMs, RunEnding.NoNode) with
+        {
+            QueuedDueMs = 0,
+        };
     }
 
     /// <summary>

@@ -19,7 +19,9 @@ internal static class ReportRules
     public const int MaxLogBytes = 8 * 1024;
 
     /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
-    public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
+    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
+    public static (int Code, TaskRecord? After) Judge(
+        TaskRecord? record, ReportRun report, ClusterVersion version, bool hasFallback)
     {
         if (record is null)
             return (ResultCode.UnknownRun, null);
@@ -27,7 +29,7 @@ internal static class ReportRules
         foreach (var run in record.Runs)
         {
             if (run.Job is { } job && ReportToken.IsAmong(report.Secret.Span, job.Secrets.Span))
-                return OfOpen(record, run, job, report, version);
+                return OfOpen(record, run, job, report, version, hasFallback);
         }
 
         return FindEnded(record, report) is { } ended ? OfEnded(record, ended, report) : (ResultCode.UnknownRun, null);
@@ -47,7 +49,7 @@ internal static class ReportRules
     }
 
     private static (int, TaskRecord?) OfOpen(
-        TaskRecord record, OpenRun run, LongJob job, ReportRun report, ClusterVersion version)
+        TaskRecord record, OpenRun run, LongJob job, ReportRun report, ClusterVersion version, bool hasFallback)
     {
         var message = report.HasMessage ? ReportToken.Mask(report.Message, job.Secrets.Span) : null;
         var isNewest = ReportToken.IsAmong(report.Secret.Span, job.NewestSecret);
@@ -80,7 +82,7 @@ internal static class ReportRules
             return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
 
         var error = string.IsNullOrEmpty(message) ? RunErrors.JobFailed.English : RunErrors.JobFailedWith.With(message);
-        var mayRetry = !report.NoRetry && JobRules.MayRetry(record, run, version);
+        var mayRetry = !report.NoRetry && RunEnding.MayRetry(record, run, version, hasFallback);
         var after = JobRules.Fail(record, run, error, Work.Failed, mayRetry, report.NowMs, report.ExpireAtMs);
         return (ResultCode.Ok, after);
     }

@@ -5,12 +5,19 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Computes when a failed run gets its next attempt. Usually the wait doubles with each failure, up to a maximum. With
-/// retry.for, the wait is a share of how long the run has been failing. Each wait varies by up to 20 percent. The
-/// owner's <c>RetryPolicy</c> calls this pure function for requests, and <see cref="JobRules"/> for long jobs.
+/// Computes when a failed run gets its next attempt. Usually the wait doubles with each failure, up to a maximum. In a
+/// one-time task with retry.for, it is a share of how long the run has been failing. Each wait varies by up to 20
+/// percent. The owner's <c>RetryPolicy</c> calls these pure functions for requests, and <see cref="JobRules"/> for long
+/// jobs.
 /// </summary>
 internal static class RetryTime
 {
+    // The defaults. A periodic task with retry.for uses them without storing them, so old logs depend on their values.
+    public const int UsualAttempts = 5;
+    public const long UsualMinBackoffMs = 1000;
+    public const long UsualMaxBackoffMs = 300_000;
+    public const long UsualPeriodicForMs = 3_600_000;
+
     private const double Jitter = 0.2;
 
     // With retry.for, a run that has been failing for 100 s waits up to about 10 s, within these limits.
@@ -36,9 +43,12 @@ internal static class RetryTime
     /// </summary>
     public static long Of(TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
-        var retryAtMs = definition.RetryForMs != 0
-            ? WithinWindow(record, run, failed, chance)
-            : ByBackoff(definition, record, run, failed, chance);
+        var retryAtMs = definition switch
+        {
+            { RetryForMs: 0 } => ByCount(definition, record, run, failed, chance),
+            { Type: TaskType.Periodic } => OfPeriodic(definition, record, run, failed, chance),
+            _ => WithinWindow(record, run, failed, chance),
+        };
 
         // Usually the next due time ends the retries. It does not in a paused task, where it starts no run, or with
         // in_order, where it waits for this run. Nor does it end those of a backfill.
@@ -49,19 +59,57 @@ internal static class RetryTime
         return isAfterNextRun ? 0 : retryAtMs;
     }
 
-    private static long ByBackoff(
+    /// <summary>
+    /// Whether the attempt that has just failed is the last one, if a follower waits for the failure of the run. Such a
+    /// follower is a fallback or an alarm, which the default must not delay for an hour.
+    /// </summary>
+    public static bool IsLastBeforeFallback(TaskRecord record, OpenRun run) =>
+        record.Definition.RetryForMs == UsualPeriodicForMs && record.Definition.Type == TaskType.Periodic
+        && run.Failures + 1 >= UsualAttempts && !record.Ordering.RetriesUntilDone(run);
+
+    /// <summary>With in_order: after how many failures the task counts as failing, although its run goes on.</summary>
+    public static int AttemptsUntilFailing(TaskRecord record) =>
+        record.Definition.RetryForMs != 0 ? UsualAttempts : record.Definition.MaxAttempts;
+
+    private static long ByCount(
         TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
-        var failures = run.Failures + 1;
-        if (failures >= definition.MaxAttempts && !IsRetriedWithoutLimit(definition, record, run))
+        if (run.Failures + 1 >= definition.MaxAttempts && !IsRetriedWithoutLimit(definition, record, run))
             return 0;
 
         var maxMs = definition.MaxBackoffMs;
-        var waitMs = (double)Math.Max(1, definition.MinBackoffMs);
-        for (var i = 1; i < failures && waitMs < maxMs; i++)
+        var waitMs = Backoff(run, definition.MinBackoffMs, maxMs, chance);
+        return failed.EndMs + Math.Max(1, Math.Max(waitMs, Math.Min(failed.RetryAfterMs, maxMs)));
+    }
+
+    /// <summary>The last attempt is at the end of retry.for, so that a shorter outage loses no run.</summary>
+    private static long OfPeriodic(
+        TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
+    {
+        var waitMs = Math.Max(Backoff(run, UsualMinBackoffMs, UsualMaxBackoffMs, chance), failed.RetryAfterMs);
+        var retryAtMs = failed.EndMs + waitMs;
+        if (record.Ordering.RetriesUntilDone(run))
+            return retryAtMs;
+
+        // Each such attempt may have done the work, or may still be doing it.
+        if (failed.Work >= Work.Unknown && run.UnknownAttempts + 1 >= UsualAttempts)
+            return 0;
+
+        var deadlineMs = RetryWindow.PeriodicDeadlineOf(record, run) - LastAttemptLeadMs;
+        var endMs = (run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs) + definition.RetryForMs;
+
+        // One attempt of a long job can take more than the hour of the default, and must still be retried.
+        var isOwedAttempt = definition.RetryForMs == UsualPeriodicForMs && run.Failures + 1 < UsualAttempts;
+        var lastMs = isOwedAttempt ? deadlineMs : Math.Min(endMs, deadlineMs);
+        return failed.EndMs + failed.RetryAfterMs < lastMs ? Math.Min(retryAtMs, lastMs) : 0;
+    }
+
+    private static long Backoff(OpenRun run, long minMs, long maxMs, double chance)
+    {
+        var waitMs = (double)Math.Max(1, minMs);
+        for (var i = 0; i < run.Failures && waitMs < maxMs; i++)
             waitMs *= 2;
-        waitMs = Math.Max(Vary(waitMs, maxMs, chance), Math.Min(failed.RetryAfterMs, maxMs));
-        return failed.EndMs + Math.Max(1, (long)waitMs);
+        return (long)Vary(waitMs, maxMs, chance);
     }
 
     /// <summary>
@@ -97,5 +145,5 @@ internal static class RetryTime
     }
 
     /// <summary>When an attempt began and ended, and the shortest wait that the service has asked for.</summary>
-    public readonly record struct Attempt(long StartMs, long EndMs, long RetryAfterMs = 0);
+    public readonly record struct Attempt(long StartMs, long EndMs, long RetryAfterMs = 0, Work Work = Work.None);
 }

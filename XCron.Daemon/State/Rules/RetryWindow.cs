@@ -6,24 +6,22 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// The rules for a one-time task with retry.for, which is retried for a duration and not a number of attempts. For
-/// example, with retry.for of one day and a first failure on Monday at noon, no attempt begins after Tuesday at noon.
-/// The task's deadline can end this window earlier. The owner then claims the end of the retries, and the run fails. In
-/// this file, long.MaxValue means no limit. The node's budget for retries is not part of the state. Pure functions.
+/// The rules that end or hold the retries of a run from outside. For example, a one-time task has retry.for of one day,
+/// and first fails on Monday at noon. No attempt then begins after Tuesday at noon. A deadline or a dismissal can end
+/// this window earlier, also for other tasks. The owner then claims the end of the retries, and the run fails. A pause
+/// holds the retries. In this file, long.MaxValue means no limit. The node's budget for retries is not part of the
+/// state. Pure functions.
 /// </summary>
 internal static class RetryWindow
 {
-    /// <summary>
-    /// With must_report, a 2xx response without a report counts as a failure, although the service may have done the
-    /// work. The owner stops retrying after this many such responses.
-    /// </summary>
-    public const int MaxUnreported = 5;
-
     public static readonly string NeverSent = RunErrors.NeverSent.English;
 
-    /// <summary>The last time at which an attempt of the run may begin. The task must have retry.for.</summary>
+    /// <summary>The last time at which an attempt of the run may begin.</summary>
     public static long LastStartMs(TaskRecord task, OpenRun run, ClusterVersion version)
     {
+        if (!task.RetriesForTime)
+            return run.IsFailing && version.Has(Rule.RetriesObeyPeople) ? LastRetryMs(task, run) : long.MaxValue;
+
         var lastMs = LastStartMs(task, run, run.RetrySinceMs);
         if (!run.IsAskedFor)
             return lastMs;
@@ -37,8 +35,9 @@ internal static class RetryWindow
     }
 
     /// <summary>
-    /// The last time at which an automatic attempt may begin, if retry.for counts from <paramref name="sinceMs"/>. Pass
-    /// 0 if it does not count yet. For a dismissed run the result is 0, so any time is too late.
+    /// For a one-time task with retry.for: the last time at which an automatic attempt may begin, if retry.for counts
+    /// from <paramref name="sinceMs"/>. Pass 0 if it does not count yet. For a dismissed run the result is 0, so any
+    /// time is too late.
     /// </summary>
     public static long LastStartMs(TaskRecord task, OpenRun run, long sinceMs)
     {
@@ -52,6 +51,32 @@ internal static class RetryWindow
     /// <summary>When the task's deadline passes for this run, or long.MaxValue if the task has no deadline.</summary>
     public static long DeadlineOf(TaskRecord task, OpenRun run) =>
         DeadlineOf(task, run.IsByHand ? run.ScheduledMs : run.NotBeforeMs);
+
+    /// <summary>
+    /// The same for a periodic task. The deadline of a run by hand counts from the call, and a backfill has none.
+    /// </summary>
+    public static long PeriodicDeadlineOf(TaskRecord task, OpenRun run) =>
+        run.IsOfBackfill || task.IsDelayedByBackfill(run.ScheduledMs)
+            ? long.MaxValue
+            : DeadlineOf(task, run.ScheduledMs + run.DelayMs);
+
+    /// <summary>
+    /// Ends the hold of a pause. retry.for counts anew, so that the run gets another attempt however long the pause
+    /// was. In a periodic task, that attempt is due at once, because the next due time would end the run.
+    /// </summary>
+    public static OpenRun Resume(TaskRecord task, OpenRun run, long nowMs, ClusterVersion version)
+    {
+        if (!run.IsHeld || !run.IsFailing || !version.Has(Rule.RetriesObeyPeople))
+            return run with { IsHeld = false };
+
+        var isEndedByNextTime = task.Definition.Type == TaskType.Periodic && !task.Ordering.RetriesPastNextTime;
+        return run with
+        {
+            IsHeld = false,
+            RetrySinceMs = Math.Max(nowMs, (run.LastAttempt?.EndMs ?? 0) + 1),
+            RetryAtMs = isEndedByNextTime ? Math.Min(run.RetryAtMs, nowMs) : run.RetryAtMs,
+        };
+    }
 
     /// <summary>
     /// Notes that a person has retried the run of a one-time task, which has just been reopened or brought forward. The
@@ -82,11 +107,9 @@ internal static class RetryWindow
     /// <summary>The first time at which it is too late to send the task's waiting run or due time.</summary>
     public static long EndMs(TaskRecord task, OwnerSession owner, ClusterVersion version)
     {
-        if (!task.RetriesForTime)
-            return long.MaxValue;
-        if (FindWaiting(task, owner) is { } run)
+        if (FindWaiting(task, owner, version) is { } run)
             return JustAfter(LastStartMs(task, run, version));
-        if (task is { Runs.IsEmpty: true, NextDueMs: not 0, Phase: TaskPhase.Scheduled })
+        if (task is { Runs.IsEmpty: true, NextDueMs: not 0, Phase: TaskPhase.Scheduled, RetriesForTime: true })
             return JustAfter(DeadlineOf(task, task.NextRunMs));
         return long.MaxValue;
 
@@ -95,18 +118,22 @@ internal static class RetryWindow
 
     /// <summary>
     /// A run that waits for an attempt, or whose attempt another session has claimed and may have lost. Null if there
-    /// is none. Runs that a pause holds do not count.
+    /// is none. Runs that a pause holds do not count. Of several, it is the one whose window ends first.
     /// </summary>
-    public static OpenRun? FindWaiting(TaskRecord task, OwnerSession owner)
+    public static OpenRun? FindWaiting(
+        TaskRecord task, OwnerSession owner, ClusterVersion version = ClusterVersions.Newest)
     {
+        OpenRun? first = null;
         foreach (var run in task.Runs)
         {
             var needsOwner = run.State == RunState.Claimed ? run.ClaimedBy != owner : run.HasAttemptToCome;
-            if (needsOwner && !run.IsHeld)
-                return run;
+            if (!needsOwner || run.IsHeld)
+                continue;
+            if (first is null || LastStartMs(task, run, version) < LastStartMs(task, first, version))
+                first = run;
         }
 
-        return null;
+        return first;
     }
 
     /// <summary>
@@ -126,7 +153,7 @@ internal static class RetryWindow
             return null;
 
         var needsAttempt = run.HasAttemptToCome || run.IsLost(owners, nowMs);
-        if (!needsAttempt || !task.RetriesForTime || LastStartMs(task, run, version) >= nowMs)
+        if (!needsAttempt || LastStartMs(task, run, version) >= nowMs)
             return null;
 
         // A worker may have the job, so only its report or its silence ends the run. The job must not be sent again:
@@ -141,9 +168,14 @@ internal static class RetryWindow
     /// </summary>
     public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
     {
+        var lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
         foreach (var run in task.Runs)
         {
-            if (run is { HasAttemptToCome: true, MayBeAtWork: false } && run.Marks.HasFlag(RunMarks.Dismissed))
+            // A person may have sent another time again, which was dismissed earlier.
+            var isMeant = task.Definition.Type == TaskType.OneShot
+                || (command.ScheduledMs <= run.ScheduledMs && run.ScheduledMs <= lastMs);
+            var isWaiting = run is { HasAttemptToCome: true, MayBeAtWork: false };
+            if (isMeant && isWaiting && run.Marks.HasFlag(RunMarks.Dismissed))
                 task = RunEnding.End(task, EndOf(run), command.ExpireAtMs);
         }
 
@@ -154,7 +186,7 @@ internal static class RetryWindow
             : FailureOf(run, command.NowMs);
     }
 
-    /// <summary>After any change: notes the first failure of a one-time task, and lets a pause hold its run.</summary>
+    /// <summary>After any change: notes the failures of each run, and lets a pause hold its retries.</summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after, ClusterVersion version)
     {
         if (after.Runs.IsEmpty)
@@ -163,27 +195,48 @@ internal static class RetryWindow
         // This is the usual case: a single run that has not failed, in a task that is not paused.
         if (after is { Runs.Count: 1, Run.LastAttempt: null, Phase: not TaskPhase.Paused })
             return after;
-        if (!version.Has(Rule.RetryWindows) || after.Definition.Type != TaskType.OneShot)
-            return after;
-        return CarryRuns(before, after);
+        var rule = after.Definition.Type == TaskType.OneShot ? Rule.RetryWindows : Rule.RetriesObeyPeople;
+        return version.Has(rule) ? CarryRuns(before, after, version) : after;
     }
 
-    private static TaskRecord CarryRuns(TaskRecord before, TaskRecord after)
+    /// <summary>
+    /// For a run that has failed, in any task but a one-time task with retry.for. The deadline limits the retries of
+    /// retry.for, and the attempt after a pause. It does not limit an attempt that a person has asked for.
+    /// </summary>
+    private static long LastRetryMs(TaskRecord task, OpenRun run)
     {
-        var isPaused = after is { Phase: TaskPhase.Paused, RetriesForTime: true };
-        var wasPaused = before is { Phase: TaskPhase.Paused, RetriesForTime: true };
+        if (run.Marks.HasFlag(RunMarks.Dismissed))
+            return 0;
+        var keepsToDeadline = run.IsResumed || (task.Definition.RetryForMs != 0 && run.RetrySinceMs != 0);
+        return keepsToDeadline ? PeriodicDeadlineOf(task, run) : long.MaxValue;
+    }
+
+    private static TaskRecord CarryRuns(TaskRecord before, TaskRecord after, ClusterVersion version)
+    {
+        var wasPaused = before.Phase == TaskPhase.Paused && before.RetriesForTime == after.RetriesForTime;
         return after with { Runs = after.Runs.Map(CarryRun) };
 
         OpenRun CarryRun(OpenRun run)
         {
+            run = NoteFailure(before.Runs.Find(run.Sequence), run, after.Definition.Type);
+            return after.Phase == TaskPhase.Paused && BecomesHeld(run) ? run with { IsHeld = true } : run;
+        }
+
+        bool BecomesHeld(OpenRun run)
+        {
             // A new pause holds every run. A run that a person asks for during the pause gets one attempt, so it is
             // held only once that attempt is claimed.
-            var becomesHeld = isPaused && (!wasPaused || run.State == RunState.Claimed);
-            return NoteFailure(before.Runs.Find(run.Sequence), run) with { IsHeld = run.IsHeld || becomesHeld };
+            if (after.RetriesForTime)
+                return !wasPaused || run.State == RunState.Claimed;
+
+            // Otherwise only retries are held, except one that a person asks for during the pause, which resets
+            // RetrySinceMs. A backfill can run on a paused task.
+            var isRetried = run.IsFailing && (!wasPaused || run.RetrySinceMs != 0);
+            return isRetried && !run.IsOfBackfill && version.Has(Rule.RetriesObeyPeople);
         }
     }
 
-    private static OpenRun NoteFailure(OpenRun? before, OpenRun run)
+    private static OpenRun NoteFailure(OpenRun? before, OpenRun run, TaskType type)
     {
         if (before is null || run.LastAttempt is not { } failed)
             return run;
@@ -192,12 +245,15 @@ internal static class RetryWindow
         if (!hasJustFailed)
             return run;
 
-        var isUnreported = failed is { HttpStatus: >= 200 and < 300, Work: Work.Unknown };
+        // A one-time task counts only the responses that must_report has refused, as its old log entries did.
+        var isUnknown = type == TaskType.Periodic
+            ? failed.Work >= Work.Unknown
+            : failed is { HttpStatus: >= 200 and < 300, Work: Work.Unknown };
         return run with
         {
             FailingSinceMs = run.FailingSinceMs != 0 ? run.FailingSinceMs : failed.StartMs,
             RetrySinceMs = run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs,
-            Unreported = run.Unreported + (isUnreported ? 1 : 0),
+            UnknownAttempts = run.UnknownAttempts + (isUnknown ? 1 : 0),
         };
     }
 

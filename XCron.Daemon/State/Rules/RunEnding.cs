@@ -1,4 +1,5 @@
 using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text.Errors;
@@ -136,6 +137,17 @@ internal static class RunEnding
         // Release 0.3 looks for a later skip in the history, which cannot distinguish a due time from a manual run.
         return !version.Has(Rule.OvertakenRuns)
             && record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
+    }
+
+    /// <summary>Whether a run may get another attempt after a failure, if its task's retry has one left.</summary>
+    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
+    public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version, bool hasFallback)
+    {
+        if (HasNextCome(record, run, version) || (hasFallback && RetryTime.IsLastBeforeFallback(record, run)))
+            return false;
+        if (version.Has(Rule.RetriesObeyPeople) && run.Marks.HasFlag(RunMarks.Dismissed))
+            return false;
+        return version.Has(Rule.OvertakenRuns) || !HasLaterRunEnded(record, run);
     }
 
     /// <summary>
@@ -320,4 +332,11 @@ internal static class RunEnding
             NextDelayMs = (int)Jitter.DelayMs(record.Id.Value, dueMs, mostJitterMs),
         };
     }
+
+    /// <summary>
+    /// Whether the history has a later time than the run's. Release 0.3 decided by this, and so mistook a later manual
+    /// run for a later due time.
+    /// </summary>
+    private static bool HasLaterRunEnded(TaskRecord record, OpenRun run) =>
+        run.IsFromSchedule && new RecordAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

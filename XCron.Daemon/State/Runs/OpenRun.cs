@@ -103,34 +103,38 @@ internal sealed record OpenRun
     public bool IsUrlChanged { get; init; }
 
     /// <summary>
-    /// Whether the run gets no further attempt until its task is resumed. A pause does this to a run that was restored
-    /// paused, or whose task has in_order or retry.for. Invariant: the task is paused.
+    /// Whether the run gets no further attempt until its task is resumed. A pause does this to a run that has failed,
+    /// that was restored paused, or whose task is in order or is a one-time task with retry.for.
+    /// Invariant: the task is paused.
     /// </summary>
     public bool IsHeld { get; init; }
 
     public RunMarks Marks { get; init; }
 
-    /// <summary>For a one-time task: when its first failed attempt began, or 0.</summary>
+    /// <summary>When its first failed attempt began, or 0.</summary>
     public long FailingSinceMs { get; init; }
 
     /// <summary>
-    /// retry.for counts from here. It is like <see cref="FailingSinceMs"/>, but a retry by hand resets it to 0.
+    /// retry.for counts from here. It is like <see cref="FailingSinceMs"/>, but a retry by hand resets it to 0, and a
+    /// resume sets it to its own time.
     /// </summary>
     public long RetrySinceMs { get; init; }
 
-    /// <summary>For a one-time task: how many responses must_report has refused.</summary>
-    public int Unreported { get; init; }
+    /// <summary>For a periodic task: how many of its attempts have ended without showing what was done.</summary>
+    public int UnknownAttempts { get; init; }
+
+    /// <summary>Whether a pause has held its retry, and no attempt has ended since the resume.</summary>
+    public bool IsResumed => LastAttempt is { } last && RetrySinceMs > last.EndMs;
 
     /// <summary>
-    /// For a one-time task: whether a person has asked for its current or next attempt. A failure sets
-    /// <see cref="RetrySinceMs"/>, and only a retry by hand resets it. So this is a manual run that has not failed yet,
-    /// or a run that a person has retried since its last failure.
+    /// Whether a person has asked for its current or next attempt. A failure sets <see cref="RetrySinceMs"/>, and only
+    /// a retry by hand resets it. So this is a manual run that has not failed yet, or a run that a person has retried
+    /// since its last failure.
     /// </summary>
     public bool IsAskedFor => RetrySinceMs == 0 && (IsByHand || Failures > 0);
 
     /// <summary>
-    /// For a one-time task: whether retryRun has brought its attempt forward. Such an attempt does not use the budget
-    /// for retries.
+    /// Whether retryRun has brought its attempt forward. Such an attempt does not use the budget for retries.
     /// </summary>
     public bool IsHastened => RetrySinceMs == 0 && Failures > 0;
 

@@ -194,7 +194,7 @@ internal static class RecordCodec
         fields.Number(OpenRunMessage.MarksFieldNumber, (int)run.Marks);
         fields.Number(OpenRunMessage.FailingSinceMsFieldNumber, run.FailingSinceMs);
         fields.Number(OpenRunMessage.RetrySinceMsFieldNumber, run.RetrySinceMs);
-        fields.Number(OpenRunMessage.UnreportedFieldNumber, run.Unreported);
+        fields.Number(OpenRunMessage.UnreportedFieldNumber, run.UnknownAttempts);
         fields.End(start);
     }
 
@@ -255,7 +255,7 @@ internal static class RecordCodec
             Marks = StoredMarks.Read(fields.Number(OpenRunMessage.MarksFieldNumber)),
             FailingSinceMs = fields.Number(OpenRunMessage.FailingSinceMsFieldNumber),
             RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
-            Unreported = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
+            UnknownAttempts = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
             State = StoredRunState.StateOf(session, hasBegun),
         };
         fields.RequireEnd("an open run");

@@ -188,8 +188,8 @@ internal sealed record TaskRecord
 
     public Ordering Ordering => new(this);
 
-    /// <summary>Whether it has retry.for. See <c>RetryWindow</c>.</summary>
-    public bool RetriesForTime => Definition.RetryForMs != 0;
+    /// <inheritdoc cref="EncodedDefinition.RetriesForTime"/>
+    public bool RetriesForTime => Definition.RetriesForTime;
 
     /// <summary>
     /// The first run that <see cref="OpenRun.IsHeldAfterDismissal"/>, or null. Always null for a task without
@@ -207,13 +207,14 @@ internal sealed record TaskRecord
     /// </summary>
     public bool GivesWay => KeptUntilMs != 0 && !IsNeverSwept;
 
-    /// <summary>Whether a due time gets no run, because it was dismissed while the task had in_order.</summary>
+    /// <summary>Whether a due time gets no run, because it was dismissed.</summary>
     public bool Skips(long timeMs)
     {
         if (timeMs == 0 || Ledger is null || !Ledger.Dismisses(timeMs))
             return false;
 
-        // SkipUntilMs covers the times that were dismissed before an update turned in_order off.
+        // SkipUntilMs covers the times that had come when they were dismissed, and those that were dismissed before an
+        // update turned in_order off.
         return timeMs <= Ledger.SkipUntilMs || Ordering.DismissalStopsSending;
     }
 
@@ -349,20 +350,14 @@ internal sealed record TaskRecord
     public bool IsPausedWithoutEnd => IsPausedOnPurpose && Pause is not { UntilMs: not 0 };
 
     /// <summary>Whether a pause would hold back a run.</summary>
-    public bool CanPause
+    public bool CanPause(ClusterVersion version)
     {
-        get
-        {
-            if (HasFuture || Phase == TaskPhase.Paused)
-                return true;
-
-            var hasWaitingRun = Runs.FindNotBegun() is { IsByHand: false };
-            if (hasWaitingRun)
-                return true;
-
-            // A pause also holds back retries that max_attempts does not limit.
-            return !Runs.IsEmpty && (Ordering.HasEndlessRetries || RetriesForTime);
-        }
+        if (HasFuture || Phase == TaskPhase.Paused)
+            return true;
+        if (Runs.IsEmpty)
+            return false;
+        return version.Has(Rule.RetriesObeyPeople)
+            || Ordering.HasEndlessRetries || RetriesForTime || Runs.FindNotBegun() is { IsByHand: false };
     }
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>

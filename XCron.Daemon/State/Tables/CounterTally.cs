@@ -169,7 +169,7 @@ internal sealed class CounterTally
     {
         if (record.HasOnlyHeldRuns)
             _heldByPause += delta;
-        if (record.Runs.FindFailing() is not null && record.Definition.Type == TaskType.OneShot)
+        if (record.Runs.FindFailing() is not null)
             _retrying += delta;
     }
 }

@@ -1,3 +1,4 @@
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Tables;
@@ -42,4 +43,16 @@ internal static class TaskLookups
     /// </summary>
     public static TaskRecord? FindHolder(this ITaskLookup state, string name) =>
         state.FindByName(name) is { GivesWay: false } holder ? holder : null;
+
+    /// <summary>Whether the task has a follower with "fails" or "ends", which runs when a run of it fails.</summary>
+    public static bool HasFallback(this ITaskLookup tasks, TaskRecord? task)
+    {
+        foreach (var id in task?.Followers ?? [])
+        {
+            if (tasks.Find(id)?.Definition.After is { When: not AfterWhen.Succeeds })
+                return true;
+        }
+
+        return false;
+    }
 }

@@ -25,7 +25,7 @@ internal sealed record StateCounters
     /// <summary>The running tasks, and the paused ones whose runs wait.</summary>
     public long WithOpenRuns { get; init; }
 
-    /// <summary>The one-time tasks with an open run of which an attempt has failed.</summary>
+    /// <summary>The tasks with an open run of which an attempt has failed.</summary>
     public long Retrying { get; init; }
 
     /// <summary>Since the cluster was formed. The same applies to the following counters.</summary>

@@ -357,13 +357,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
                 Chains.RunEnded(new(after.Id, run, hadFailed, marks.HasFlag(RunMarks.RepeatsSuccess), deadlineMs));
             }
 
-            if (run.Status == RunStatus.Skipped && HasDismissalsFromInOrder(after))
+            if (run.Status == RunStatus.Skipped && SkipsDismissedTimes(after))
                 Chains.TimesMissed(before, run);
         }
     }
 
-    /// <summary>Whether the task has switched in_order off, and still skips times that were dismissed before.</summary>
-    private static bool HasDismissalsFromInOrder(TaskRecord task) =>
+    /// <summary>Whether the task skips some dismissed times, although it is not in order.</summary>
+    private static bool SkipsDismissedTimes(TaskRecord task) =>
         task is { Ledger.SkipUntilMs: not 0, Ordering.DismissalStopsSending: false };
 
     /// <summary>A task can also begin or cease to fail while none of its runs ends.</summary>

@@ -26,17 +26,6 @@ internal static class PlanWarnings
         "这个任务不是每天执行，而日历 \"{0}\" 会跳过它在 {1}{2} 的执行。{3}",
         calendar, dates, hasMore ? new Wording(" and later ones", " 等日期") : "", advice);
 
-    public static Wording TakesDefaultZone(object? zone, object? storedZone) => new(
-        "No timezone is given, so the setting default_timezone applies, which is {0} on this node. The stored task has "
-        + "{1}. To keep that zone, set timezone to \"{1}\".",
-        "没有指定时区，所以使用配置 default_timezone，它在这个节点上是 {0}，而已有任务的时区是 {1}。要保持不变，请把时区设为 \"{1}\"。",
-        zone, storedZone);
-
-    public static Wording NameOfOtherZone(object? task, object? zone, object? storedZone) => new(
-        "«name» belongs to task {0}, which differs only in its time zone. {1}",
-        "«name» 已被任务 {0} 使用，两者只有时区不同。{1}",
-        task, TakesDefaultZone(zone, storedZone));
-
     public static Wording DeclaredBy(object? set, object? kind) => new(
         "The set {0} has declared this {1}. Change its file too, or its next apply undoes this.",
         "任务集 {0} 声明过这个{1}。请同时修改它的文件，否则它的下一次 apply 会撤销这次修改。",

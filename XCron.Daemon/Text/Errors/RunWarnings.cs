@@ -179,8 +179,9 @@ internal static class RunWarnings
         "有一次尝试正在进行，仍可能完成工作。之后不再尝试。");
 
     public static Wording StillOpen(object? run) => new(
-        "Run {0} is still open, and xcron will still send or retry it. To stop that, cancel the run.",
-        "执行 {0} 尚未结束，仍会发送或重试。要阻止它，请取消执行。",
+        "Run {0} is still open, and until all nodes are upgraded, xcron will still send or retry it. To stop that, "
+        + "cancel the run.",
+        "执行 {0} 尚未结束，在所有节点升级完成之前，仍会发送或重试。要阻止它，请取消执行。",
         run);
 
     public static readonly Wording FutureNotDismissed = new(

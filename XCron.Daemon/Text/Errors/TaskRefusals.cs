@@ -27,9 +27,8 @@ internal static class TaskRefusals
     public static Wording NotForOneTime(object? path, object? why) =>
         new("«{0}» is given, but a one-time task {1}; leave it out", "一次性任务{1}，请清除 «{0}»", path, why);
 
-    public static readonly Wording OnlyLatestAlone = Wording.Marked(
-        "«only_latest» is set, but «done_within» is not; set both, or remove «only_latest»",
-        "«only_latest» 需要同时设置 «done_within»");
+    public static readonly Wording OnlyLatestAlone =
+        Wording.Marked("«only_latest» without «done_within»", "不带 «done_within» 的 «only_latest» ");
 
     public static readonly Wording FollowerHasDoneWithin = Wording.Marked(
         "a task with @after has the «done_within» of its chain; set it on the first task of the chain",
@@ -132,10 +131,34 @@ internal static class TaskRefusals
         "«retry.for» 不能与 «{0}» 同时设置：前者由 xcron 自行决定尝试次数和间隔",
         path);
 
-    public static readonly Wording RetryForPeriodic = Wording.Marked(
-        "«retry.for» is given, but only a one-time task can have it; use «retry.max_attempts», or «in_order» to "
-        + "retry each run until it succeeds",
-        "«retry.for» 只适用于一次性任务。请改用 «retry.max_attempts»，或开启 «in_order» 一直重试到成功");
+    public static readonly Wording PeriodicRetryFor =
+        Wording.Marked("«retry.for» in a periodic task", "周期任务的 «retry.for» ");
+
+    public static Wording NameHasRun(object? task) => new(
+        "«name» belongs to task {0}, which has finished, so nothing would run. For another run, send "
+        + "\"if_exists\": \"replace\", or use another name",
+        "«name» 已被任务 {0} 使用，该任务已经结束，不会再执行。如需再次执行，请加上 \"if_exists\": \"replace\"，或换一个名称",
+        task);
+
+    public static Wording ZonesDiffer(object? zone, object? member) => new(
+        "«timezone» is not given, and the nodes have different default zones: this one has {0}, and {1} has another. "
+        + "Set «timezone», or give all nodes the same default_timezone",
+        "没有指定 «timezone»，而各节点的默认时区不同：本节点是 {0}，{1} 则不是。请设置 «timezone»，或为所有节点配置相同的 default_timezone",
+        zone, member);
+
+    public static Wording DropsMonth(object? calendar, DateOnly month, bool canMove) => canMove
+        ? new(
+            "«day_off» is not given, and the calendar \"{0}\" would drop all runs of {1:yyyy-MM}. To move such runs to "
+            + "a working day, set it to \"next\" or \"previous\". If they are not needed, set it to \"skip\"",
+            "没有指定 «day_off»，日历 \"{0}\" 会跳过 {1:yyyy-MM} 的全部执行。要把它们移到工作日，请设为 \"next\"（顺延）或 "
+            + "\"previous\"（提前）。如果不需要它们，请设为 \"skip\"",
+            calendar, month)
+        : new(
+            "«day_off» is not given, and the calendar \"{0}\" would drop all runs of {1:yyyy-MM}. If they are not "
+            + "needed, set it to \"skip\". To move them, use a single cron expression with \"next\" or \"previous\"",
+            "没有指定 «day_off»，日历 \"{0}\" 会跳过 {1:yyyy-MM} 的全部执行。如果不需要它们，请设为 \"skip\"。"
+            + "要移动它们，请改用单个 cron 表达式，并选择 \"next\" 或 \"previous\"",
+            calendar, month);
 
     public static Wording BackoffsReversed(object? max, object? min) => new(
         "«retry.max_backoff» is {0}; must not be less than «retry.min_backoff», {1}",

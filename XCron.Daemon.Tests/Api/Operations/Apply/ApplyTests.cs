@@ -101,14 +101,14 @@ internal sealed class ApplyTests
         var entries = _world.LogLength;
 
         var answer = await _world.PostAsync("apply", Request(
-            "\"dry_run\": true", Item("a", "@every 1h", "", """ "headers": {"Authorization": "secret 2"} """)));
+            "\"dry_run\": true", Item("a", "@every 5m", "", """ "headers": {"Authorization": "secret 2"} """)));
 
         Assert.That(created.Text, Does.Not.Contain("secret"));
         Assert.That(answer.Data.GetProperty("changes")[0].GetRawText(), Is.EqualTo("""
             {"kind":"task","name":"a","action":"update","fields":["format","callback.headers.Authorization"],
             "before":{"format":"@every 1m","callback.headers.Authorization":"***"},
-            "after":{"format":"@every 1h","callback.headers.Authorization":"***"},
-            "next_run_before":"1800000060","next_run_after":"1800003600"}
+            "after":{"format":"@every 5m","callback.headers.Authorization":"***"},
+            "next_run_before":"1800000060","next_run_after":"1800000300"}
             """.ReplaceLineEndings("")));
         Assert.That(_world.LogLength, Is.EqualTo(entries));
     }
@@ -168,7 +168,8 @@ internal sealed class ApplyTests
         var pruned = await _world.ApplyAsync(Prune);
 
         Assert.That(turned, Is.EqualTo("update a format; update b format; update c format"));
-        Assert.That(renamed, Is.EqualTo("update a format; delete b; delete c; create y; create z"));
+        Assert.That(
+            renamed, Is.EqualTo("update a format callback.timeout; delete b; delete c; create y; create z"));
         Assert.That(_world.Calls.Select(static call => call.Task), Is.EqualTo(new[] { "z", "y", "a" }));
         Assert.That(pruned, Is.EqualTo("delete a; delete y; delete z"));
         Assert.That(StateFixture.AllOf(_world.Tasks), Has.Count.EqualTo(1));

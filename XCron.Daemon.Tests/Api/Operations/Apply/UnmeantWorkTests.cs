@@ -25,24 +25,39 @@ internal sealed class UnmeantWorkTests
     public void TearDown() => _world.Dispose();
 
     [Test]
-    public async Task Each_call_names_the_dropped_dates_unless_it_chooses_day_off(
-        [Values("create", "dry run", "replace", "update", "apply", "preview")] string call,
+    public async Task Each_call_refuses_to_drop_a_month_unless_it_chooses_day_off(
+        [Values("create", "dry run", "batch", "replace", "update", "apply")] string call,
         [Values("", "skip", "next")] string dayOff)
     {
         await _world.DoAsync("setCalendar", """{"name": "cn"}""");
         await _world.CreateAsync("old", Monthly);
         var options = OnCalendar + (dayOff == "" ? "" : $", \"day_off\": \"{dayOff}\"");
 
-        var data = await (call switch
+        var (path, body) = call switch
         {
-            "create" => _world.CreateAsync("a", Monthly, options),
-            "dry run" => _world.CreateAsync("a", Monthly, $"{options}, \"dry_run\": true"),
-            "replace" => _world.CreateAsync("old", Monthly, $"{options}, \"if_exists\": \"replace\""),
-            "update" => _world.DoAsync("updateTask", $$"""{"name": "old", {{options}} }"""),
-            "apply" => _world.DoAsync("apply", Request("", Item("a", Monthly, options))),
-            _ => _world.GetAsync(
-                $"previewSchedule?format={Monthly}&calendar=cn" + (dayOff == "" ? "" : $"&day_off={dayOff}")),
-        });
+            "create" => ("createTask", JobWorld.TaskOf("a", Monthly, options)),
+            "dry run" => ("createTask", JobWorld.TaskOf("a", Monthly, $"{options}, \"dry_run\": true")),
+            "batch" => ("createTasks", $$"""{"tasks": [{{JobWorld.TaskOf("a", Monthly, options)}}]}"""),
+            "replace" => ("createTask", JobWorld.TaskOf("old", Monthly, $"{options}, \"if_exists\": \"replace\"")),
+            "update" => ("updateTask", $$"""{"name": "old", {{options}} }"""),
+            _ => ("apply", Request("", Item("a", Monthly, options))),
+        };
+        var answer = await _world.PostAsync(path, body);
+
+        Assert.That(
+            answer.Text,
+            dayOff == ""
+                ? Does.Contain("\"code\":1000").And.Contain("2027-04").And.Contain("previous")
+                : Does.Not.Contain("\"code\":1000").And.Not.Contain("2027-04"));
+    }
+
+    [Test]
+    public async Task A_preview_names_the_dropped_dates_unless_it_chooses_day_off([Values("", "skip")] string dayOff)
+    {
+        await _world.DoAsync("setCalendar", """{"name": "cn"}""");
+
+        var data = await _world.GetAsync(
+            $"previewSchedule?format={Monthly}&calendar=cn" + (dayOff == "" ? "" : $"&day_off={dayOff}"));
 
         Assert.That(WarningsOf(data), dayOff == "" ? Does.Contain(Dropped).And.Contain("\"previous\"") : Is.Empty);
     }
@@ -54,7 +69,7 @@ internal sealed class UnmeantWorkTests
     [TestCase("0 9 * * *", ", \"working_days\": [1]", "")]
     [TestCase(Monthly, ", \"end_at\": \"2027-04-01T00:00Z\"", "")]
     [TestCase("0 9 * * 1", "", "2027-10-04.")]
-    [TestCase("0 9 1-5 * *", "", "2027-10-01.")]
+    [TestCase("0 9 1-3,21-23 * *", "", "2027-10-01")]
     [TestCase("@every 168h", "", "cron expression")]
     public async Task Only_a_whole_period_without_a_run_gets_a_warning(string format, string options, string expected)
     {
@@ -70,7 +85,7 @@ internal sealed class UnmeantWorkTests
     public async Task Later_changes_warn_only_of_the_periods_that_they_drop()
     {
         await _world.DoAsync("setCalendar", """{"name": "cn"}""");
-        await _world.CreateAsync("a", Monthly, OnCalendar);
+        await _world.CreateAsync("a", Monthly, $"{OnCalendar}, \"day_off\": \"skip\"");
 
         var update = await _world.DoAsync("updateTask", """{"name": "a", "keep_runs": 5}""");
         var load = await _world.DoAsync("setCalendar", """{"name": "cn", "off": ["2027-05-25"]}""");
@@ -164,7 +179,7 @@ internal sealed class UnmeantWorkTests
     }
 
     [Test]
-    public async Task A_new_default_timezone_is_named_as_the_cause(
+    public async Task A_new_default_timezone_moves_no_task(
         [Values("apply", "create", "replace")] string call, [Values] bool givesZone)
     {
         var options = call == "replace" ? "\"if_exists\": \"replace\"" : "\"keep_runs\": 5";
@@ -178,10 +193,9 @@ internal sealed class UnmeantWorkTests
         await moved.HandleAsync(request);
 
         var answer = await ApiHost.ReadAsync(request);
-        Assert.That(answer.Code == 0, Is.EqualTo(call != "create"), answer.Text);
-        Assert.That(
-            answer.Text,
-            givesZone ? Does.Not.Contain("default_timezone") : Does.Match("default_timezone.*UTC.*Asia/Shanghai"));
+        var zone = (await _world.GetAsync("queryTask?name=a")).GetProperty("timezone").GetString();
+        Assert.That(answer.Code == 0, Is.EqualTo(call != "create" || !givesZone), answer.Text);
+        Assert.That(zone, Is.EqualTo(givesZone && call != "create" ? "UTC" : "Asia/Shanghai"));
 
         string BodyWith(string fields) =>
             call == "apply" ? Request("", Item("a", Monthly, fields)) : JobWorld.TaskOf("a", Monthly, fields);

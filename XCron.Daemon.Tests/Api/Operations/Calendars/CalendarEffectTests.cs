@@ -34,7 +34,7 @@ internal sealed class CalendarEffectTests : IDisposable
     [TestCase("0 9 * * *", "\"max_runs\": 3", "01-18 03-25", "", "01-18 09>, >01-20 09")]
     [TestCase("0 9 * * *", "\"paused\": true", "03-25", "", "03-25 09>")]
     [TestCase("0 9 * * *", "\"end_at\": \"2027-03-01T00:00:00Z\"", "03-25", "", null)]
-    [TestCase("0 9 1 * *", "", "03-25", "03-27", null)]
+    [TestCase("0 9 1 * *", "\"day_off\": \"skip\"", "03-25", "03-27", null)]
     public async Task A_dry_run_names_the_runs_that_change_however_far_off(
         string format, string more, string off, string on, string? changes)
     {

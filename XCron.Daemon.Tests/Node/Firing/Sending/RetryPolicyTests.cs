@@ -47,14 +47,6 @@ internal sealed class RetryPolicyTests
     }
 
     [Test]
-    public void An_answer_that_wants_no_retry_ends_the_run()
-    {
-        var answer = Failed with { IsFinal = true };
-
-        Assert.That(RetryAtMs(Sample.OneShot(), Record(0), answer), Is.Zero);
-    }
-
-    [Test]
     public void Retry_after_is_the_least_wait()
     {
         var answer = Failed with { RetryAfterMs = 90_000 };
@@ -108,7 +100,8 @@ internal sealed class RetryPolicyTests
     }
 
     private long RetryAtMs(TaskDefinition definition, TaskRecord record, CallbackAnswer answer) =>
-        _policy.RetryAtMs(definition, record, answer, End - 10, End, ClusterVersions.Newest);
+        _policy.RetryAtMs(
+            definition, record, new(End - 10, End, answer.RetryAfterMs), ClusterVersions.Newest, hasFallback: false);
 
     private static TaskRecord Record(int failures) => new()
     {

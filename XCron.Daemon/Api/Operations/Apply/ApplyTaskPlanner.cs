@@ -41,6 +41,9 @@ internal sealed class ApplyTaskPlanner
     // By name: the valid tasks of the request, the pruned tasks, and the tasks that only follow a rename.
     private readonly Dictionary<string, PlannedItem> _tasks = new(StringComparer.Ordinal);
 
+    // By name: the formats of the tasks of the request.
+    private readonly Dictionary<string, string> _formats = new(StringComparer.Ordinal);
+
     // By name: the results of DepthOf.
     private readonly Dictionary<string, int> _depths = new(StringComparer.Ordinal);
 
@@ -50,7 +53,7 @@ internal sealed class ApplyTaskPlanner
         _plan = plan;
         _request = request;
         _state = plan.State.Tasks;
-        _validator = new TaskValidator(plan.State, settings, plan.Calendars);
+        _validator = new TaskValidator(plan.State, settings, plan.Calendars, _formats);
         _planner = new TaskPlanner(plan.State, settings, _validator);
         _renames = new Renames(plan, request.Set);
         _set = Encoding.UTF8.GetBytes(request.Set);
@@ -145,7 +148,7 @@ internal sealed class ApplyTaskPlanner
         }
 
         foreach (var (item, task) in _tasks.Values.Where(static planned => planned.Task.Steps.Count == 0))
-            _plan.Report.Warn(item, effects.OfDefaults(task));
+            _plan.Report.Warn(item, effects.OfDroppedPeriods(task));
 
         return bytes;
     }
@@ -198,6 +201,7 @@ internal sealed class ApplyTaskPlanner
         if (item.Name is null)
             return new ReadTask(item, task, Record: null, renamedFrom, errors);
 
+        _formats[item.Name] = task.Text(TaskFields.Format);
         if (_renames.Register(item.Name, renamedFrom, out var record) is { } refusal)
             errors.Add(refusal);
 
@@ -233,8 +237,8 @@ internal sealed class ApplyTaskPlanner
         foreach (var (index, read) in items.Index())
         {
             var task = read.Task;
-            var namesZone = task.Has(TaskFields.Timezone);
-            if (read is { Record: null, Errors: [] } && _planner.Normalize(ref task, _nowMs) is null)
+            var namesZone = TaskDefaults.ChosenIn(in task).HasFlag(Chosen.Timezone);
+            if (read is { Record: null, Errors: [] } && _validator.CompleteLike(ref task, stored: null, _nowMs) is null)
                 gained.Add(new(index, EncodedDefinition.Decode(task.Encode()), namesZone));
         }
 
@@ -252,7 +256,6 @@ internal sealed class ApplyTaskPlanner
     private void PlanItem(ReadTask read)
     {
         var (item, task, record, _, errors) = read;
-        var defaults = TakenDefaults.Of(in task);
         PlannedTask? planned = null;
         if (errors.Count == 0)
         {
@@ -277,7 +280,7 @@ internal sealed class ApplyTaskPlanner
 
         errors.ForEach(error => _plan.Report.Refuse(item, error));
         if (planned is not null && errors.Count == 0)
-            Accept(read, planned with { Defaults = defaults });
+            Accept(read, planned);
     }
 
     /// <summary>Keeps a valid task, and makes the batch expect it to be as it was read.</summary>
@@ -312,7 +315,7 @@ internal sealed class ApplyTaskPlanner
         // A delay in the definition counts from the create of the task. If it counted from now, each apply would move
         // it.
         planned = null;
-        if (_planner.Normalize(ref task, record.CreateTimeMs) is { } error)
+        if (_validator.CompleteLike(ref task, record, record.CreateTimeMs) is { } error)
             return error;
         TaskItem.KeepSameJson(ref task, TaskDraft.Decode(record.DefinitionBytes));
 

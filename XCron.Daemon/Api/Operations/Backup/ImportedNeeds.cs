@@ -72,6 +72,6 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
     private static bool CanBeReliedOn(TaskRecordMessage task)
     {
         var isInChain = task.Predecessor != 0 || task.Followers.Count > 0;
-        return isInChain || task.Definition.View.Watch != default;
+        return isInChain || task.Definition.View.Watch.WithinMs != 0;
     }
 }

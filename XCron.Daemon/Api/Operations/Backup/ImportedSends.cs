@@ -69,7 +69,7 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
         var isPaused = task.Phase == TaskPhase.Paused;
         foreach (var run in task.Runs)
         {
-            var isReady = ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused);
+            var isReady = ClaimRules.IsSentNow(task, run, nowMs, state.Tasks.Version) && !run.IsHeldBy(isPaused);
             if (isReady && !WaitsForEarlier(task, run.ScheduledMs))
                 return run.ScheduledMs;
         }

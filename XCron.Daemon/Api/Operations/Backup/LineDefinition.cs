@@ -104,6 +104,9 @@ internal static class LineDefinition
         if (context.IsBackup && fields.IsOneShot)
             fields.Reset(TaskFields.Set);
 
+        // A line has a task that existed. Releases before 0.11 left out a must_report that was false.
+        fields.MarkGiven(TaskFields.MustReport);
+
         var nowMs = context.NowMs;
         if (record.CreateTimeMs == 0)
             record.CreateTimeMs = nowMs;

@@ -113,11 +113,11 @@ internal static class RunTables
         .Flag("held", run => run.Held, (run, value) => run.Held = value)
             .Doc("Whether it gets no attempt until its task is resumed.")
         .Time("failing_since", run => run.FailingSinceMs, (run, value) => run.FailingSinceMs = value)
-            .Doc("For a one-time task: when its first failed attempt began.")
+            .Doc("When its first failed attempt began.")
         .Time("retry_since", run => run.RetrySinceMs, (run, value) => run.RetrySinceMs = value)
             .Doc("From when retry.for counts. If this is missing, it counts from the next failed attempt.")
         .Integer("unreported", MaxAttempts, run => run.Unreported, (run, value) => run.Unreported = value)
-            .Doc("For a one-time task: how many responses must_report has refused.")
+            .Doc("For a periodic task: how many attempts have ended without showing what was done.")
         .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
     /// <summary>Adds a flag for each bit of <see cref="RunMarks"/>.</summary>

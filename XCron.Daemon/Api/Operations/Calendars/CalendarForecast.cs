@@ -145,7 +145,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         var replanned = state.AccountOf(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
 
         // With only_latest, a debt that gives way to another time is not lost, so only the numbers are compared.
-        var ended = task.Definition.Watch.OnlyLatest
+        var ended = task.Watch.OnlyLatest
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
         if (ended > 0)

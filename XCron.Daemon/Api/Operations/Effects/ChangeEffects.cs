@@ -92,7 +92,7 @@ internal sealed class ChangeEffects
     /// <summary>Call this for each task of the request, and for a task's new predecessor before the task.</summary>
     public Wording[] Of(PlannedTask change)
     {
-        List<Wording> warnings = [.. OfDefaults(change)];
+        List<Wording> warnings = [.. change.MovesRuns || change.IsReplacement ? OfDroppedPeriods(change) : []];
         var wasPausedFollower = change.Before is { IsFollower: true, Phase: TaskPhase.Paused };
         if (change.IsPaused && !wasPausedFollower)
             warnings.AddRange(OfPaused(change.After!.Definition));
@@ -136,17 +136,10 @@ internal sealed class ChangeEffects
         return [.. warnings];
     }
 
-    /// <summary>The part of <see cref="Of"/> that is about what the request leaves to a default.</summary>
-    public IEnumerable<Wording> OfDefaults(PlannedTask change)
-    {
-        var ofZone = change is { Defaults.Timezone: true, Before: { } before }
-            ? DefaultZone.WarningsOf(before, change.After!)
-            : [];
-        var ofDayOff = change is { Defaults.DayOff: true, After: { IsFinished: false } after }
-            ? DroppedPeriods.Of(after.Definition, after.NextDueMs, _calendars, _state.NowMs)
-            : [];
-        return [.. ofZone, .. ofDayOff];
-    }
+    /// <summary>The part of <see cref="Of"/> that is about the runs that a calendar drops.</summary>
+    public Wording[] OfDroppedPeriods(PlannedTask change) => change.After is { IsFinished: false } after
+        ? DroppedPeriods.Of(after.Definition, after.NextDueMs, _calendars, _state.NowMs)
+        : [];
 
     /// <summary>The part of <see cref="Of"/> that depends only on when the runs are due.</summary>
     public IEnumerable<Wording> OfRuns(TaskRecord before, TaskRecord after, bool isWatched)

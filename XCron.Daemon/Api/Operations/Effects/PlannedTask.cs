@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -27,8 +26,6 @@ internal sealed record PlannedTask(TaskRecord? Before, TaskRecord? After, List<T
     /// Whether the request gives a whole definition, although its author may not have seen the old one.
     /// </summary>
     public bool IsReplacement { get; init; }
-
-    public TakenDefaults Defaults { get; init; }
 
     /// <summary>Whether the steps decide when the task runs next.</summary>
     public bool MovesRuns => IsNew || Steps is [{ Update.ReplacesDue: true }, ..]

@@ -50,7 +50,7 @@ internal static class TaskStates
     }
 
     private static bool CanBeHeldBack(EncodedDefinition definition) =>
-        !definition.Queue.IsEmpty || definition.IsInOrder || definition.RetryForMs != 0;
+        !definition.Queue.IsEmpty || definition.IsInOrder || definition.RetriesForTime;
 
     private static long NextRunMs(TaskPhase phase, long queuedDueMs, long nextRunMs)
     {

@@ -17,7 +17,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// </summary>
 /// <remarks>
 /// The command has either one time (ScheduledMs) or all times up to UntilMs; the other field is 0. In a task with
-/// in_order, a dismissed time is never sent. In any other task, a dismissal only ends the debt. The parameter
+/// in_order, a dismissed time is never sent. Any other task still sends the times that have yet to come. The parameter
 /// <c>skips</c> is the request's "skip", by which a person accepts that a time without any attempt is dismissed.
 /// </remarks>
 internal sealed class DismissalCheck(StateAccess state, TaskAccount account, DismissRun command)
@@ -38,6 +38,12 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     /// <summary>Whether the task's own schedule has yet to start a dismissed time.</summary>
     private bool IsStillDue => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs);
+
+    private bool EndsRetries => _task.RetriesForTime || state.Tasks.Version.Has(Rule.RetriesObeyPeople);
+
+    /// <summary>For a task that is not in order. A dismissed time that has already come is not sent.</summary>
+    private bool IsStillSent =>
+        IsStillDue && (_lastMs > command.NowMs || !state.Tasks.Version.Has(Rule.RetriesObeyPeople));
 
     /// <summary>Whether a dismissed time has yet to reach the task, from its schedule or an earlier step.</summary>
     private bool IsComing => IsStillDue || state.Tasks.Order.WithPredecessors(_task).Skip(1).Any(HasYetToPassOn);
@@ -69,7 +75,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
             return RefuseInOrder(skips);
 
         // Without in_order, the schedule sends a dismissed time anyway, so "skip" would promise too much.
-        var skipsInVain = skips && !_task.IsFollower && IsComing;
+        var skipsInVain = skips && !_task.IsFollower && IsStillSent;
         return skipsInVain ? ApiError.BadRequest(ActionRefusals.SkipWithoutOrder) : null;
     }
 
@@ -206,25 +212,21 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>For a task that is not in order: says what may still be sent in spite of the dismissal.</summary>
     private Wording? WarningOfFurtherSending()
     {
-        // With retry.for, the dismissal ends the retries. Only an attempt that has already gone out may still do work:
-        // that of a run that waits for no further attempt, or a long job that a worker may have.
-        if (_task.RetriesForTime)
-        {
-            var mayStillWork = _task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork);
-            return mayStillWork ? RunWarnings.MayStillWork : null;
-        }
+        // Only an attempt that has already gone out may still do work: that of a run that waits for no further attempt,
+        // or a long job that a worker may have.
+        var open = _task.Runs.Where(run => account.IsOneTime || Covers(run.ScheduledMs)).ToList();
+        if (EndsRetries && open.Exists(static run => !run.HasAttemptToCome || run.MayBeAtWork))
+            return RunWarnings.MayStillWork;
 
-        var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
-        if (open is not null)
-        {
-            var isEndedByDismissal = _isDoneInBackfill && open.Open!.IsOfBackfill;
-            if (!isEndedByDismissal)
-                return RunWarnings.StillOpen(RunId.Format(_task.Id, open.Sequence));
-        }
+        var stillOpen = open.Find(run => run.State != RunState.Stopping && !(_isDoneInBackfill && run.IsOfBackfill));
+        if (!EndsRetries && stillOpen is not null)
+            return RunWarnings.StillOpen(RunId.Format(_task.Id, stillOpen.Sequence));
+        if (_task.RetriesForTime)
+            return null;
 
         if (!_task.IsWatched)
             return _lastMs > command.NowMs ? RunWarnings.FutureNotDismissed : null;
-        if (!IsStillDue)
+        if (!IsStillSent)
             return null;
 
         var isPaused = _task.Phase == TaskPhase.Paused;

@@ -112,7 +112,8 @@ internal sealed class ReportRunOperation(
 
     /// <summary>After is the task as the report would leave it, or null if the report changes nothing.</summary>
     private (int Code, TaskRecord? After) Judge(ReportRun report) =>
-        ReportRules.Judge(state.Tasks.Find(new TaskId(report.TaskId)), report, state.Tasks.Version);
+        ReportRules.Judge(
+            state.Tasks.Find(new TaskId(report.TaskId)), report, state.Tasks.Version, hasFallback: false);
 }
 
 /// <param name="Report">The command, without its times.</param>

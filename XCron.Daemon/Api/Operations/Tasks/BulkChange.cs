@@ -165,7 +165,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             _listed.Add(ListedTask.Of(task));
 
         // A pause with until gives no end to a task that is already paused without one.
-        if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task))
+        if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task, state.Tasks.Version))
             _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
         else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } debtWarnings)
             _warnings.Add(DebtWarnings.NameOf(task), debtWarnings);
@@ -191,7 +191,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
     private int Predict(TaskRecord task, bool hasDependents) => Action switch
     {
-        BulkAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause)
+        BulkAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause(state.Tasks.Version))
             && !PauseHandler.StopsBackfill(task, state.Tasks) => ResultCode.Unchanged,
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
         _ when request.IsEdited(task) => ResultCode.Changed,

@@ -1,6 +1,5 @@
 using System.Buffers;
 using XCron.Daemon.Api.Operations.Memory;
-using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Commands;
@@ -18,11 +17,8 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     private List<RefusedCreate>? _refused;
     private List<ReplacingCreate>? _replacing;
 
-    // The indexes in the command of the named tasks whose request has the field retry, in ascending order.
-    private List<int>? _withRetry;
-
-    // By the index in the command. Only for periodic tasks.
-    private Dictionary<int, TakenDefaults>? _defaults;
+    // By the index in the command. Only for tasks with a name, and only if they have chosen anything.
+    private Dictionary<int, Chosen>? _chosen;
 
     // The tasks that have no type and a format such as "24h", with their index in the request.
     private List<(int Index, string Format)>? _bareDelays;
@@ -88,26 +84,16 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
             return;
         }
 
-        if (!task.IsOneShot)
+        var chosen = task.IsSet(TaskFields.Name) ? TaskDefaults.ChosenIn(in task) : Chosen.None;
+        if (chosen != Chosen.None)
         {
-            _defaults ??= [];
-            _defaults[index - Refused.Count] = TakenDefaults.Of(in task);
-        }
-
-        if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
-        {
-            _withRetry ??= [];
-            _withRetry.Add(index - Refused.Count);
+            _chosen ??= [];
+            _chosen[index - Refused.Count] = chosen;
         }
     }
 
-    /// <summary>
-    /// Whether the request of a named task has the field retry. Without it, the task gets a default that may have
-    /// changed, so a repeated create does not compare that field.
-    /// </summary>
-    public bool HasRetry(int indexInCommand) => _withRetry?.BinarySearch(indexInCommand) >= 0;
-
-    public TakenDefaults DefaultsOf(int indexInCommand) => _defaults?.GetValueOrDefault(indexInCommand) ?? default;
+    /// <summary>What the request of a task with a name has not left to a default.</summary>
+    public Chosen ChosenAt(int indexInCommand) => _chosen?.GetValueOrDefault(indexInCommand) ?? Chosen.None;
 
     /// <summary>Warns of each accepted task that runs once, although its format looks like an interval.</summary>
     /// <param name="outcomes">Those of all tasks, in the order of the request.</param>

@@ -38,11 +38,8 @@ internal sealed class CreateFlow(
         error ??= validator.CompleteNew(ref task, nowMs);
         if (error is null)
         {
-            var command = CreateCommandEncoder.EncodeOne(in task, nowMs);
-
-            // Reserves memory for the task. The command has exactly one entry.
-            foreach (var entry in new CreateCommand(command))
-                error = batch.Memory.Add(GrowthEstimate.OfOnly(state.Tasks, null, entry.Definition));
+            var command = CreateCommandEncoder.EncodeOne(in task, nowMs, out var definition);
+            error = batch.Memory.Add(GrowthEstimate.OfOnly(state.Tasks, null, definition));
             batch.Command = error is null ? command : [];
         }
 

@@ -24,8 +24,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </remarks>
 internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<long> times, long nowMs)
 {
-    private static readonly TaskField[] Schedule =
-        [TaskFields.Format, TaskFields.Timezone, TaskFields.DayOff, TaskFields.WorkingDays];
+    private static readonly TaskField[] Schedule = [TaskFields.Format, TaskFields.Timezone, TaskFields.WorkingDays];
 
     /// <summary>Null if the task is not in order, or if no time waits.</summary>
     public static KeptBacklog? Of(TaskRecord task, ITaskReader state, long nowMs)
@@ -58,6 +57,9 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
             if (!task.IsSame(field, in before))
                 return ErrorOf(field);
         }
+
+        if (TaskCalendar.DayOffOf(in task) != TaskCalendar.DayOffOf(in before))
+            return ErrorOf(TaskFields.DayOff);
 
         // A long backlog is not listed to its end. It then reaches up to now, and its times are counted in the first
         // task of the chain. A follower adds one for the time that the first task may already have started.

@@ -7,15 +7,20 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Recognizes a create that repeats an earlier one, for <see cref="CreateFlow"/>. A client that got no response repeats
+/// Answers a create that repeats an earlier one, for <see cref="CreateFlow"/>. A client that got no response repeats
 /// its call. It must then get the existing task, even if the task's time has passed or the memory is full by then.
 /// </summary>
 internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, TaskValidator validator)
 {
+    /// <summary>A client repeats a lost call within this time. A later "+30m" asks for another run.</summary>
+    private const long MaxRepeatOfDelayMs = 10 * 60 * 1000;
+
     /// <summary>
     /// Looks at the creates that were refused before they reached the log. For each, it returns the task that an
     /// earlier call has created, or else an error.
@@ -23,23 +28,16 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
     public async ValueTask<CreateOutcome[]> FindAsync(
         IReadOnlyList<RefusedCreate> refused, CancellationToken cancellationToken)
     {
-        var names = new string?[refused.Count];
-        for (var i = 0; i < names.Length; i++)
-            names[i] = refused[i].Json is { } json ? NameIn(json) : null;
-
         // Another node may have acknowledged the first create, and this node may not have applied it yet. The barrier
         // waits for that, and is needed only if there is a name to look up.
-        var hasNoNames = Array.TrueForAll(names, static name => name is null);
-        var isFreshEnough = hasNoNames || await state.Replica.ReadBarrierAsync(cancellationToken);
-        var outcomes = new CreateOutcome[names.Length];
-        for (var i = 0; i < names.Length; i++)
-            outcomes[i] = Find(refused[i], names[i], isFreshEnough);
-        return outcomes;
+        var isFreshEnough = refused.All(static create => create.Json is null)
+            || await state.Replica.ReadBarrierAsync(cancellationToken);
+        return [.. refused.Select(create => Find(create, isFreshEnough))];
     }
 
     /// <summary>
-    /// Corrects outcomes with <see cref="CreateOutcome.IsNameTaken"/> if the existing task differs only in what
-    /// <see cref="SameDefinition"/> ignores. Also adds the errors for missing queues and calendars, and the warnings.
+    /// The log compares only bytes, so this decides about each task whose name it has found. Also adds the errors for
+    /// missing queues and calendars, and the warnings.
     /// </summary>
     /// <param name="batch">A batch whose command was applied.</param>
     /// <param name="outcomes">One for each task of that command, in order.</param>
@@ -49,22 +47,21 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
         foreach (var entry in new CreateCommand(batch.Command))
         {
             var outcome = outcomes[index];
-            var holder = outcome.IsNameTaken ? state.Tasks.Find(outcome.Task) : null;
+            var definition = entry.Definition;
+            var holder = outcome.IsNameTaken || outcome.IsExisting ? state.Tasks.Find(outcome.Task) : null;
             var isRepeated = holder is not null && SameDefinition.Is(
-                entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs, batch.HasRetry(index));
-            var defaults = batch.DefaultsOf(index);
+                definition, holder.Definition, batch.ChosenAt(index), entry.CreateTimeMs - holder.CreateTimeMs);
             if (isRepeated)
-                outcome = CreateOutcome.OfExisting(holder!.Id);
-            else if (holder is not null && defaults.Timezone)
-                outcome = ExplainZone(outcome, entry.Definition, entry.CreateTimeMs, holder);
+                outcome = OfRepeat(holder!);
             else if (outcome.Unexplained == ResultCode.BreaksOrder)
-                outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
+                outcome = CreateOutcome.Of(ExplainOrder(definition));
             else if (outcome.Unexplained != 0)
-                outcome = CreateOutcome.Of(StateErrors.ErrorWithoutState(outcome.Unexplained, entry.Definition)!);
-            outcome = outcome.WithWarnings(state, warningLog, entry.Definition);
-            if (defaults.DayOff && outcome.Warnings is { } warnings)
+                outcome = CreateOutcome.Of(StateErrors.ErrorWithoutState(outcome.Unexplained, definition)!);
+
+            outcome = outcome.WithWarnings(state, warningLog, definition);
+            if (definition.Type == TaskType.Periodic && outcome.Warnings is { } warnings)
             {
-                var dropped = DroppedPeriods.Of(entry.Definition, entry.FirstDueMs, state.Tasks.Calendars, state.NowMs);
+                var dropped = DroppedPeriods.Of(definition, entry.FirstDueMs, state.Tasks.Calendars, state.NowMs);
                 outcome = outcome with { Warnings = [.. warnings, .. dropped] };
             }
 
@@ -73,14 +70,14 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
         }
     }
 
-    private static CreateOutcome ExplainZone(
-        CreateOutcome nameTaken, EncodedDefinition create, long createTimeMs, TaskRecord holder) =>
-        nameTaken with { Error = DefaultZone.ErrorOf(create, createTimeMs, holder) ?? nameTaken.Error };
-
-    private static string? NameIn(ReadOnlyMemory<byte> json)
+    private CreateOutcome OfRepeat(TaskRecord task)
     {
-        var task = new TaskDraft();
-        return TaskJson.Read(json, ref task) is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
+        var asksForAnotherRun = task is { IsFinished: true, Definition.Type: TaskType.OneShot }
+            && OneShotTime.IsDelay(task.Definition.Utf8Format)
+            && state.NowMs - task.CreateTimeMs > MaxRepeatOfDelayMs;
+        if (!asksForAnotherRun)
+            return CreateOutcome.OfExisting(task.Id);
+        return CreateOutcome.Of(new ApiError(ApiCode.Conflict, TaskRefusals.NameHasRun(task.Id), ApiReason.NameTaken));
     }
 
     /// <summary>The fault may be gone, because a later task of the same command has mended it.</summary>
@@ -89,24 +86,15 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             "a task that this one needs or follows was created or changed only after it; send this one again, and "
             + "list each task after those that it needs");
 
-    private CreateOutcome Find(RefusedCreate create, string? name, bool isFreshEnough)
+    private CreateOutcome Find(RefusedCreate create, bool isFreshEnough)
     {
-        if (name is null)
+        var task = new TaskDraft();
+        if (create.Json is null || TaskJson.Read(create.Json, ref task) is not null)
             return CreateOutcome.Of(create.Error);
         if (!isFreshEnough)
             return CreateOutcome.Of(WriteOutcome.NoMajority);
-        return state.Tasks.FindHolder(name) is { } record && IsSame(create.Json, record)
-            ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
+        return state.Tasks.FindHolder(task.Text(TaskFields.Name)) is { } holder && validator.Repeats(task, holder)
+            ? OfRepeat(holder).WithWarnings(state, warningLog, holder.Definition)
             : CreateOutcome.Of(create.Error);
-    }
-
-    /// <summary>
-    /// Whether this request would have created the same task if it had arrived when the task was created.
-    /// </summary>
-    private bool IsSame(ReadOnlyMemory<byte> json, TaskRecord record)
-    {
-        var task = new TaskDraft();
-        return (TaskJson.Read(json, ref task) ?? validator.Complete(ref task, record.CreateTimeMs)) is null
-            && SameDefinition.Is(task.Encode(), record.Definition, hasRetry: RetryOptions.AreGiven(in task));
     }
 }

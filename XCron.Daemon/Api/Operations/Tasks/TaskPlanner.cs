@@ -22,7 +22,10 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
     public ApiError? Create(ref TaskDraft task, TaskRecord? former, long nowMs, out PlannedTask? planned)
     {
         planned = null;
-        if ((validator.CompleteNew(ref task, nowMs) ?? validator.CheckSize(task.EncodedBytes)) is { } error)
+        var wrong = former is null
+            ? validator.CompleteNew(ref task, nowMs)
+            : validator.CompleteInPlaceOf(ref task, former, nowMs);
+        if ((wrong ?? validator.CheckSize(task.EncodedBytes)) is { } error)
             return error;
         var create = new CreateTask
         {
@@ -37,30 +40,10 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
     }
 
     /// <summary>
-    /// Gives the task the form in which it is stored, so that it can be compared with an existing one. A time that has
-    /// passed is no error here.
-    /// </summary>
-    /// <param name="task">As it was read.</param>
-    /// <param name="delaysFromMs">The time from which a start_at or end_at such as "+1h" counts.</param>
-    public ApiError? Normalize(ref TaskDraft task, long delaysFromMs)
-    {
-        // With a given due time and a clock at 0, the validator neither looks for a first run nor finds that anything
-        // has passed.
-        task.DueMs = delaysFromMs;
-        var error = validator.Complete(ref task, nowMs: 0, delaysFromMs);
-        task.DueMs = 0;
-
-        // The validator may have filled in the zone. It counts as given, as it does when an update keeps it.
-        if (task.IsSet(TaskFields.Timezone))
-            task.MarkGiven(TaskFields.Timezone);
-        return error;
-    }
-
-    /// <summary>
     /// Plans an update, with no steps if nothing changes. If the request has the field paused, the task is paused. It
     /// is resumed only if its old definition had paused and the request has not, so the pause of an operator stays.
     /// </summary>
-    /// <param name="task">Must have passed <see cref="Normalize"/>, and have the record's type.</param>
+    /// <param name="task">Has passed <see cref="TaskValidator.CompleteLike"/>, and has the record's type.</param>
     /// <param name="record">The task as it is.</param>
     /// <param name="nowMs">The time from which a new schedule counts.</param>
     /// <param name="planned">Null after an error.</param>

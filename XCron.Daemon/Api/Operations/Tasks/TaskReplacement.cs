@@ -120,13 +120,12 @@ internal sealed class TaskReplacement(
         TaskJson.Read(json, ref task);
         name = task.Text(TaskFields.Name);
         var nowMs = state.NowMs;
-        var defaults = TakenDefaults.Of(in task);
         var error = state.Tasks.FindHolder(name) is { } record
             ? PlanForExisting(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, former: null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
-        planned = planned with { Defaults = defaults };
+
         var code = new BatchCheck(state.Tasks).Next(planned.Steps[0]);
         return StateErrors.ErrorWithoutState(code, planned.Definition.Span)
             ?? OrderFaults.Refuse(state, planned.Before, planned.Definition.Span);
@@ -135,20 +134,25 @@ internal sealed class TaskReplacement(
     private ApiError? PlanForExisting(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
     {
         planned = null;
-        var before = TaskDraft.Decode(record.DefinitionBytes);
+        var hasSameType = task.Type == record.Definition.Type;
+        var hasYetToRun = task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished;
+        var keepsId = hasSameType && hasYetToRun;
 
-        // A periodic task stays in its set of apply, unless the request names one.
-        if (!task.IsOneShot && !task.Has(TaskFields.Set))
-            task.Set(TaskFields.Set, before.Bytes(TaskFields.Set).ToArray());
-        if (IsRepeated(task, record))
+        // A format such as "+1h" means another time in each request.
+        var givesDelay = task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format));
+        var isRepeated = !givesDelay && validator.Repeats(task, record);
+        if (keepsId && validator.CompleteLike(ref task, record, isRepeated ? record.CreateTimeMs : nowMs) is { } error)
+            return error;
+
+        // A default may have changed since the create. A task that has yet to run gets the new one. For a task that has
+        // run, that would mean a new task and a second run.
+        if (isRepeated && (!keepsId || SameDefinition.Is(task.Encode(), record.Definition)))
         {
             planned = new PlannedTask(record, record, []);
             return null;
         }
 
-        var hasYetToRun = task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished;
-        var keepsId = task.Type == before.Type && hasYetToRun;
-        if (task.Type != before.Type && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
+        if (!hasSameType && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
             return backlog.ErrorOf(TaskFields.Type);
         if (!record.Runs.IsEmpty && (task.IsOneShot || !keepsId))
         {
@@ -160,23 +164,7 @@ internal sealed class TaskReplacement(
         }
 
         return keepsId
-            ? _planner.Normalize(ref task, nowMs) ?? _planner.Update(ref task, record, nowMs, out planned)
+            ? _planner.Update(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, record, nowMs, out planned);
-    }
-
-    /// <summary>Whether the request describes the task as it already is.</summary>
-    private bool IsRepeated(TaskDraft task, TaskRecord record)
-    {
-        // A format such as "+1h" means another time in each request.
-        if (task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
-            return false;
-        if (_planner.Normalize(ref task, record.CreateTimeMs) is not null)
-            return false;
-
-        // A request without retry gets default_retry_for, which may have changed since the create. For a task that has
-        // yet to run, that difference is an update. For a task that has run, it would mean a new task and a second run,
-        // so there it is ignored.
-        var comparesRetry = record.NextDueMs != 0 || RetryOptions.AreGiven(in task);
-        return SameDefinition.Is(task.Encode(), record.Definition, hasRetry: comparesRetry);
     }
 }

@@ -3,7 +3,6 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -39,8 +38,10 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             return resume;
 
         // No due time starts at once, but an open run that the pause has held may get its next attempt now.
-        OpenRun[] runs = [.. record.Runs];
-        var held = Array.FindLast(runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs));
+        var version = state.Tasks.Version;
+        var held = record.Runs.Where(static run => run.IsHeld)
+            .Select(run => RetryWindow.Resume(record, run, state.NowMs, version))
+            .LastOrDefault(run => ClaimRules.IsSentNow(record, run, state.NowMs, version));
         return held is null ? resume : resume with { RunsNowMs = held.ScheduledMs };
     }
 

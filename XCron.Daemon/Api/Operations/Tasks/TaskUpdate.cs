@@ -124,11 +124,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         var hasNewZone = !task.IsSame(TaskFields.Timezone, in before);
         if (!change.MovesRuns && !task.IsOneShot && (hasNewFormat || hasNewZone))
             error ??= CheckKeptSchedule(ref task, record);
-        if (hasNewFormat)
-            error ??= TaskValidator.CheckNewFormat(in task);
-        if (hasNewZone)
-            error ??= validator.CheckNewZone(in task);
-        return error;
+        return error ?? validator.RefuseIfNew(in task, in before, nowMs);
     }
 
     /// <summary>A task that was created with a higher max_request_bytes can be updated if it does not grow.</summary>
@@ -202,9 +198,15 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         if (!task.Has(TaskFields.Timezone))
             task.Reset(TaskFields.Timezone);
 
-        // An update that removes done_within also removes the old only_latest, which needs it.
-        if (!task.IsSet(TaskFields.DoneWithin) && !task.Has(TaskFields.OnlyLatest))
+        // An update that removes done_within also removes only_latest, and one that removes the calendar its "skip".
+        if (task.IsReset(TaskFields.DoneWithin) && !task.Has(TaskFields.OnlyLatest))
             task.Reset(TaskFields.OnlyLatest);
+        if (task.IsReset(TaskFields.Calendar) && !task.Has(TaskFields.DayOff) && TaskCalendar.HasChosenSkip(in task))
+            task.Reset(TaskFields.DayOff);
+
+        // A task that becomes a long job gets the default of must_report.
+        if (!before.IsSet(TaskFields.JobTimeout) && !task.Has(TaskFields.MustReport))
+            task.Reset(TaskFields.MustReport);
 
         // A URL is required, and the old one will do.
         task.MarkGiven(TaskFields.Url);

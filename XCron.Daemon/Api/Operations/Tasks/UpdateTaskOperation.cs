@@ -87,7 +87,7 @@ internal sealed class UpdateTaskOperation(
         if (memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, record, update.Definition.Span)) is { } noMemory)
             return noMemory;
 
-        var planned = PlanOf(record, update) with { Defaults = TakenDefaults.OfUpdate(request.Json) };
+        var planned = PlanOf(record, update);
         var effects = ChangeEffects.OfOnly(state, planned);
         if (request.IsDryRun)
             return await PreviewAsync(request.Key, planned, [.. effects, .. TaskWarnings.Of(update.Definition.Span)]);

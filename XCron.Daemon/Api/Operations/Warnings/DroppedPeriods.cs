@@ -23,9 +23,9 @@ internal static class DroppedPeriods
 
     private const long DayMs = 24 * 60 * 60 * 1000;
 
-    /// <summary>For a task whose request has not chosen day_off.</summary>
+    /// <summary>Empty if the task has day_off.</summary>
     public static Wording[] Of(EncodedDefinition task, long nextDueMs, CalendarTable calendars, long nowMs) =>
-        task.Calendar is { } terms && calendars.Find(terms.Name) is { } calendar
+        task.Calendar is { } terms && !task.HasChosenSkip && calendars.Find(terms.Name) is { } calendar
             ? Find(task, nextDueMs, calendar, before: null, nowMs)
             : [];
 

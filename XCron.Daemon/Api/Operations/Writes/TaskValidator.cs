@@ -19,8 +19,13 @@ namespace XCron.Daemon.Api.Operations.Writes;
 /// <param name="calendars">
 /// The calendars that will exist when the task is stored. Null for the calendars of the state.
 /// </param>
-internal sealed class TaskValidator(StateAccess state, ApiSettings settings, CalendarTable? calendars = null)
+/// <param name="formats">By name, the formats of the tasks that are stored together with this one.</param>
+internal sealed class TaskValidator(
+    StateAccess state, ApiSettings settings, CalendarTable? calendars = null,
+    IReadOnlyDictionary<string, string>? formats = null)
 {
+    private static readonly TaskDraft NoTask = TaskDraft.Decode(default);
+
     private static readonly TimeField[] Times = [.. TaskFields.All.OfType<TimeField>()];
 
     private static readonly TaskField[] NotForOneShot =
@@ -46,6 +51,10 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
+    private readonly TaskDefaults _defaults = new(
+        (long)settings.DefaultRetryFor.TotalMilliseconds,
+        name => formats?.GetValueOrDefault(name) ?? state.Tasks.FindByName(name)?.Definition.Format);
+
     // These reuse the last decoded string, because the tasks of a batch mostly have the same schedule.
     private readonly LastText _formats = new();
     private readonly LastText _timezones = new();
@@ -53,26 +62,66 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
 
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
-    public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
-        Complete(ref task, nowMs)
-        ?? CheckNewFormat(in task)
-        ?? CheckNewZone(in task)
-        ?? state.Guard?.RefuseTask(task.Encode());
+    public ApiError? CompleteNew(ref TaskDraft task, long nowMs) => CompleteNew(ref task, in NoTask, nowMs);
 
-    /// <summary>Refuses an expression that existing tasks may keep, but that no task may newly get.</summary>
-    public static ApiError? CheckNewFormat(in TaskDraft task)
+    /// <summary>The same for a task that takes the place of one with its name.</summary>
+    public ApiError? CompleteInPlaceOf(ref TaskDraft task, TaskRecord former, long nowMs)
     {
-        if (task.IsOneShot)
-            return null;
-        var format = task.Text(TaskFields.Format);
-        return RefusalOfNew(ScheduleParser.RefuseIfNew(format))
-            ?? RefusalOfNew(ScheduleParser.RefusePrefixIfNew(format));
+        var before = TaskDraft.Decode(former.DefinitionBytes);
+        TaskDefaults.Keep(ref task, TaskDefaults.ChosenIn(in task), in before);
+        return CompleteNew(ref task, in before, nowMs);
     }
 
-    /// <summary>The same for the field timezone.</summary>
-    public ApiError? CheckNewZone(in TaskDraft task) => task.IsSet(TaskFields.Timezone)
-        ? RefusalOfNew(ScheduleParser.RefuseZoneIfNew(_timezones.Of(task.Bytes(TaskFields.Timezone))))
-        : null;
+    /// <summary>
+    /// Completes the request for a task that exists, so that the two can be compared. A time that has passed is no
+    /// error here.
+    /// </summary>
+    /// <param name="task">As it was read.</param>
+    /// <param name="stored">That task, or null if it is yet to be found.</param>
+    /// <param name="delaysFromMs">The time from which a start_at or end_at such as "+1h" counts.</param>
+    public ApiError? CompleteLike(ref TaskDraft task, TaskRecord? stored, long delaysFromMs)
+    {
+        if (stored is not null)
+            TaskDefaults.Keep(ref task, TaskDefaults.ChosenIn(in task), TaskDraft.Decode(stored.DefinitionBytes));
+
+        // With a given due time and a clock at 0, nothing looks for a first run or finds that a time has passed.
+        task.DueMs = delaysFromMs;
+        var error = Complete(ref task, nowMs: 0, delaysFromMs);
+        task.DueMs = 0;
+
+        // The zone may have been filled in. It counts as given, as it does when an update keeps it.
+        if (task.IsSet(TaskFields.Timezone))
+            task.MarkGiven(TaskFields.Timezone);
+        return error;
+    }
+
+    /// <summary>Whether a request, as it was read, can be the one that has created this task.</summary>
+    public bool Repeats(TaskDraft task, TaskRecord stored)
+    {
+        var chosen = TaskDefaults.ChosenIn(in task);
+        return CompleteLike(ref task, stored, stored.CreateTimeMs) is null
+            && SameDefinition.Is(task.Encode(), stored.Definition, chosen);
+    }
+
+    /// <summary>Refuses what a stored task may keep, but no task may newly get. Its schedule must be valid.</summary>
+    public ApiError? RefuseIfNew(in TaskDraft task, in TaskDraft before, long nowMs)
+    {
+        var hasNewZone = task.IsSet(TaskFields.Timezone) && !task.IsSame(TaskFields.Timezone, in before);
+        var ofZone = hasNewZone
+            ? RefusalOfNew(ScheduleParser.RefuseZoneIfNew(_timezones.Of(task.Bytes(TaskFields.Timezone))))
+            : null;
+        if (task.IsOneShot)
+            return ofZone;
+
+        var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
+        var format = _formats.Of(task.Bytes(TaskFields.Format));
+        var ofFormat = hasNewFormat
+            ? RefusalOfNew(ScheduleParser.RefuseIfNew(format)) ?? RefusalOfNew(ScheduleParser.RefusePrefixIfNew(format))
+            : null;
+        var hasNewDays = hasNewFormat || !task.IsSame(TaskFields.Calendar, in before)
+            || !TaskCalendar.IsSameRule(in task, in before);
+        return ofFormat ?? ofZone ?? (hasNewDays ? DroppedMonths.Refuse(in task, Calendars, nowMs) : null);
+    }
 
     /// <summary>Completes the fields of a task that may have existed before. Returns the error, or null.</summary>
     /// <param name="nowMs">Times before this have passed.</param>
@@ -124,7 +173,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         ?? OrderOptions.Check(in task)
         ?? (task.Has(TaskFields.RenamedFrom) ? RenameOutsideApply : null)
         ?? CheckMustReport(in task)
-        ?? RetryOptions.Complete(ref task, (long)settings.DefaultRetryFor.TotalMilliseconds);
+        ?? _defaults.Fill(ref task, state.Tasks.Version);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
@@ -150,6 +199,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
         return null;
     }
+
+    private ApiError? CompleteNew(ref TaskDraft task, in TaskDraft before, long nowMs) =>
+        Complete(ref task, nowMs) ?? RefuseIfNew(in task, in before, nowMs) ?? state.Guard?.RefuseTask(task.Encode());
 
     private static ApiError? RefusalOfNew(ScheduleParse.Refusal? refusal) =>
         refusal is null ? null : Refusal(refusal) with { MayBeRepeatedCreate = true };
@@ -194,6 +246,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         var parse = ScheduleParser.Parse(_formats.Of(task.Bytes(TaskFields.Format)), timezone, startMs);
         if (parse is not ScheduleParse.Parsed parsed)
             return TaskTypes.ExplainSchedule(Refusal(parse), task.Text(TaskFields.Format));
+        if (CheckDefaultZone(in task, parsed) is { } ambiguous)
+            return ambiguous;
         if (!task.Has(TaskFields.Timezone))
             task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
         else if (!parsed.Timezone.Equals(timezone, StringComparison.OrdinalIgnoreCase))
@@ -234,6 +288,17 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         return null;
     }
 
+    /// <summary>Refuses a task whose times would depend on the node that a load balancer has chosen.</summary>
+    private ApiError? CheckDefaultZone(in TaskDraft task, ScheduleParse.Parsed parsed)
+    {
+        if (TaskDefaults.ChosenIn(in task).HasFlag(Chosen.Timezone))
+            return null;
+        var needsZone = task.IsSet(TaskFields.Calendar) || parsed.Schedule is CrontabSchedule { DependsOnZone: true };
+        return needsZone && settings.FindMemberWithOtherZone() is { } member
+            ? ApiError.BadRequest(TaskRefusals.ZonesDiffer(parsed.Timezone, member)) with { MayBeRepeatedCreate = true }
+            : null;
+    }
+
     /// <summary>
     /// The time from which an interval counts. A task that already has a due time keeps its rhythm: DueMs is that of an
     /// imported task, and KeptDueMs that of an updated one.
@@ -271,8 +336,10 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     private static ApiError? CheckWatch(in TaskDraft task)
     {
+        if (task.IsOneShot && task.IsSet(TaskFields.OnlyLatest))
+            return ApiError.BadRequest(TaskRefusals.NotForOneTime(TaskFields.OnlyLatest.Path, TaskRefusals.HasOneRun));
         if (!task.IsSet(TaskFields.DoneWithin))
-            return task.IsSet(TaskFields.OnlyLatest) ? ApiError.BadRequest(TaskRefusals.OnlyLatestAlone) : null;
+            return null;
 
         var format = task.Text(TaskFields.Format);
         if (ScheduleParser.ReadAfter(format) is not null)

@@ -111,10 +111,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return Ending(record, ClaimAction.Expire, first.Sequence, nowMs);
     }
 
-    /// <summary>Ends a run whose retry.for is over, unless a living session is still making its attempt.</summary>
+    /// <summary>Ends a run that may get no further attempt, unless a living session is making one.</summary>
     private ClaimRun? EndRetries(TaskRecord record, long nowMs, Ownership? owners, ClusterVersion version)
     {
-        if (RetryWindow.EndMs(record, self, version) > nowMs || RetryWindow.FindWaiting(record, self) is not { } run)
+        var run = RetryWindow.FindWaiting(record, self, version);
+        if (run is null || RetryWindow.LastStartMs(record, run, version) >= nowMs)
             return null;
         var isUnattended = run.HasAttemptToCome || run.IsLost(owners ?? Ownership.Nobody, nowMs);
         return isUnattended ? Ending(record, ClaimAction.EndRetries, run.Sequence, nowMs) : null;
@@ -221,6 +222,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         // does not overlap. With fire_all, it waits for its turn. With fire_once, it runs after the queued time.
         var underWay = runs.CountUnderWay();
         var wasMissed = record.NextRunMs <= FirstClaimedMs(runs);
+
+        // A pause has held Monday's retry until Wednesday. Wednesday's run would end it, and so waits for one attempt.
+        var mayRunBeside = terms.Overlap == Overlap.Allow;
+        if (wasMissed && runs.Any(run => run.IsResumed && !(mayRunBeside && run.IsUnderWay)))
+            return null;
         if (record.QueuedDueMs != 0)
         {
             // Only one time can be queued. The next one stays due, or is skipped because it overlaps.

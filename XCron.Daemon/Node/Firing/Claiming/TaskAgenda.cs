@@ -175,7 +175,7 @@ internal sealed class TaskAgenda
             return;
 
         // With retry.for and a deadline, the task also needs a timer, which only Arm sets.
-        var kind = task.Definition.RetryForMs == 0 ? ReadyKind.Plain : ReadyKind.First;
+        var kind = task.Definition.RetriesForTime ? ReadyKind.First : ReadyKind.Plain;
         if (kind == ReadyKind.First && task.Definition.DeadlineMs != 0)
             Arm(task.ToRecord(queue), _nowMs);
         else
@@ -328,7 +328,7 @@ internal sealed class TaskAgenda
         var claimMs = Math.Max(wakeMs, _nowMs);
         if (IsBookkeeping(task, claimMs, expiryMs))
         {
-            if (task.RetriesForTime && expiryMs <= _nowMs)
+            if (expiryMs <= _nowMs && (task.RetriesForTime || expiryMs == AtOnce))
                 dueMs = sinceMs;
 
             // A first attempt that was still waiting when its timer expired has missed its deadline.

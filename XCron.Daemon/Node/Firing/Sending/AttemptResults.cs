@@ -92,7 +92,9 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var latest = Latest(record);
         if (latest.Definition.RetryForMs != definition.RetryForMs)
             definition = EncodedDefinition.Decode(latest.DefinitionBytes);
-        result.RetryAtMs = retries.RetryAtMs(definition, latest, answer, made.StartMs, result.EndMs, tasks.Version);
+        var failed = new RetryTime.Attempt(made.StartMs, result.EndMs, answer.RetryAfterMs, WorkOf(made));
+        if (!answer.IsFinal)
+            result.RetryAtMs = retries.RetryAtMs(definition, latest, failed, tasks.Version, tasks.HasFallback(latest));
         if (result.RetryAtMs != 0)
             result.RetryAtMs = Math.Max(result.RetryAtMs, answer.MayWorkUntilMs);
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);

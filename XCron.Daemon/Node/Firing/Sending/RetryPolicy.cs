@@ -1,8 +1,6 @@
-using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
@@ -21,21 +19,21 @@ internal sealed class RetryPolicy(Random random)
 
     private readonly Lock _gate = new();
 
-    /// <summary>The record is the current one, with the open run. The times are those of the failed attempt.</summary>
+    /// <summary>The record is the current one, with the open run.</summary>
+    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
     /// <returns>The time of the next attempt, or 0 if there is none.</returns>
     public long RetryAtMs(
-        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long startMs, long endMs,
-        ClusterVersion version)
+        TaskDefinition definition, TaskRecord record, RetryTime.Attempt failed, ClusterVersion version,
+        bool hasFallback)
     {
         var run = record.Run!;
-
-        // Monday's run is not retried once Tuesday's time has come.
-        if (answer.IsFinal || IsLastUnreported(definition, run, answer) || RunEnding.HasNextCome(record, run, version))
+        if (!RunEnding.MayRetry(record, run, version, hasFallback))
             return 0;
-        if (definition.RetryForMs == 0)
-            return RetryTime.Of(definition, record, run, new(startMs, endMs, answer.RetryAfterMs), Chance());
+        if (definition.RetryForMs != 0)
+            failed = failed with { RetryAfterMs = Math.Min(failed.RetryAfterMs, MaxRetryAfterMs) };
+        if (definition.RetryForMs == 0 || definition.Type == TaskType.Periodic)
+            return RetryTime.Of(definition, record, run, failed, Chance());
 
-        var failed = new RetryTime.Attempt(startMs, endMs, Math.Min(answer.RetryAfterMs, MaxRetryAfterMs));
         var usualMs = RetryTime.Of(definition, record, run, failed, Chance());
 
         // With retry.for, a run gets a last attempt in the final tenth of that time. None means that it has had that
@@ -46,20 +44,6 @@ internal sealed class RetryPolicy(Random random)
 
         // No retry is planned later than the last attempt.
         return usualMs == 0 ? lastAttemptMs : Math.Min(usualMs, lastAttemptMs);
-    }
-
-    /// <summary>
-    /// With must_report, an attempt fails as unreported if it gets a 2xx other than 202 and no report. Each such
-    /// attempt may have done the work. So their number is limited, even with in_order, which otherwise retries for
-    /// ever.
-    /// </summary>
-    private static bool IsLastUnreported(TaskDefinition definition, OpenRun run, CallbackAnswer answer)
-    {
-        if (!answer.IsUnreported)
-            return false;
-        return definition.RetryForMs != 0
-            ? run.Unreported + 1 >= RetryWindow.MaxUnreported
-            : run.Failures + 1 >= definition.MaxAttempts;
     }
 
     private double Chance()

@@ -132,20 +132,20 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     }
 
     /// <summary>
-    /// A run with retry.for is given back if its time is over or a pause holds it. The owner then ends it, or lets it
-    /// wait.
+    /// A retry is given back if its time is over or a pause holds it. The owner then ends the run, or lets it wait. In
+    /// a one-time task with retry.for, the same holds for the first attempt.
     /// </summary>
-    private SendOutcome.GivenBack? CheckRetryWindow() =>
-        Definition.RetryForMs != 0 && !IsInRetryWindow(Record) ? new SendOutcome.GivenBack() : null;
+    private SendOutcome.GivenBack? CheckRetryWindow() => IsInRetryWindow(Record) ? null : new SendOutcome.GivenBack();
 
     private bool IsInRetryWindow(TaskRecord task)
     {
-        if (!task.RetriesForTime)
+        var run = task.Run!;
+        if (!run.IsFailing && !task.RetriesForTime)
             return true;
 
-        var isHeld = task.Run is { IsHeld: true, IsAskedFor: false };
+        var isHeld = run is { IsHeld: true, IsAskedFor: false };
         return !isHeld
-            && time.GetUtcNow().ToUnixTimeMilliseconds() <= RetryWindow.LastStartMs(task, task.Run!, check.Version);
+            && time.GetUtcNow().ToUnixTimeMilliseconds() <= RetryWindow.LastStartMs(task, run, check.Version);
     }
 
     /// <summary>The deadline does not apply to later attempts, because their run may already have been sent.</summary>
@@ -198,7 +198,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     {
         if (check.Check(ticket, out latest) != SendVerdict.Clear || latest!.Queue is { Limits.IsPaused: true })
             return false;
-        return Definition.RetryForMs == 0 || IsInRetryWindow(latest);
+        return IsInRetryWindow(latest);
     }
 
     /// <summary>If a queue with a rate has a new owner, only that one may send.</summary>

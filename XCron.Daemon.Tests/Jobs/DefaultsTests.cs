@@ -1,0 +1,330 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.State;
+using static XCron.Daemon.Tests.Jobs.DayWorld;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>What a task gets for the fields that it leaves out, and which of them it must give.</summary>
+internal sealed class DefaultsTests
+{
+    private const string LongJob = """ "async": {"timeout": 60, "heartbeat": 10} """;
+    private const string Payroll = "0 9 25 * *";
+    private const string WithCalendar = """ "calendar": "work" """;
+
+    [TestCase("0 1 * * *", "", 600)]
+    [TestCase("0 * * * *", "", 600)]
+    [TestCase("@every 1h", "", 600)]
+    [TestCase("@manual", "", 600)]
+    [TestCase("@after nightly", "", 600)]
+    [TestCase("@after often", "", 30)]
+    [TestCase("0,30 * * * *", "", 30)]
+    [TestCase("@every 59m", "", 30)]
+    [TestCase("0 1 * * *", LongJob, 30)]
+    [TestCase("0 1 * * *", """ "queue": "slow" """, 30)]
+    [TestCase("+1h", "", 30)]
+    public async Task A_task_that_runs_rarely_has_ten_minutes(string format, string options, int seconds)
+    {
+        using var world = new JobWorld();
+        await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
+        await world.CreateAsync("nightly", "0 1 * * *");
+        await world.CreateAsync("often", "* * * * *");
+
+        await world.CreateAsync("job", format, options);
+
+        Assert.That((int)(await OptionsAsync(world))["callback"]!["timeout"]!, Is.EqualTo(seconds));
+    }
+
+    [Test]
+    public async Task A_login_page_does_not_finish_a_long_job()
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
+
+        await world.CreateAsync("job", "+1s", LongJob);
+        await world.PassAsync(2);
+
+        Assert.That(await world.StatusesAsync("job"), Is.Not.EqualTo("ok"));
+    }
+
+    [Test]
+    public async Task A_task_of_the_previous_release_is_found_by_a_repeat_and_an_apply_gives_it_the_new_defaults()
+    {
+        using var world = new JobWorld(ClusterVersions.Floor);
+        string[] tasks = [JobWorld.TaskOf("job", "0 1 * * *"), JobWorld.TaskOf("long", "0 1 * * *", LongJob)];
+        await world.DoAsync("apply", SetOf(tasks));
+        var before = await OptionsAsync(world);
+        await world.RaiseToAsync(ClusterVersions.Newest);
+        await world.StepAsync();
+
+        foreach (var task in tasks)
+            Assert.That((await world.DoAsync("createTask", task)).GetProperty("existing").GetBoolean());
+        Assert.That((await OptionsAsync(world)).ToJsonString(), Is.EqualTo(before.ToJsonString()));
+        await world.DoAsync("apply", SetOf(tasks));
+
+        var after = await OptionsAsync(world);
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That((int)before["retry"]!["max_attempts"]!, Is.EqualTo(5));
+            Assert.That((int)before["callback"]!["timeout"]!, Is.EqualTo(30));
+            Assert.That(((int)after["retry"]!["for"]!, (int)after["callback"]!["timeout"]!), Is.EqualTo((3600, 600)));
+            Assert.That((string?)after["next_run_time"], Is.EqualTo((string?)before["next_run_time"]));
+            Assert.That((bool)(await OptionsAsync(world, "long"))["async"]!["must_report"]!, Is.False);
+        }
+    }
+
+    [TestCase(""" "retry": {"for": "2h"} """)]
+    [TestCase(""" "only_latest": true """)]
+    public async Task What_the_previous_release_cannot_store_waits_for_the_switch(string options)
+    {
+        using var world = new JobWorld(ClusterVersions.Floor);
+
+        var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", "0 1 * * *", options));
+
+        Assert.That(answer.Reason, Is.EqualTo("upgrade_pending"));
+    }
+
+    [Test]
+    public async Task An_existing_task_keeps_its_zone_and_a_new_one_must_name_it_while_the_nodes_differ()
+    {
+        using var world = new JobWorld(adapt: static parts => WithOtherZone(parts));
+        await world.DoAsync("apply", SetOf(JobWorld.TaskOf("job", "0 1 * * *", """ "timezone": "Asia/Tokyo" """)));
+        var bare = JobWorld.TaskOf("job", "0 1 * * *");
+
+        var repeated = await world.DoAsync("createTask", bare);
+        await world.DoAsync("apply", SetOf(JobWorld.TaskOf("job", "0 2 * * *")));
+        await world.CreateAsync("job", "0 3 * * *", """ "if_exists": "replace" """);
+        var refused = await world.PostAsync("createTask", JobWorld.TaskOf("new", "0 1 * * *"));
+        await world.CreateAsync("anywhere", "*/5 * * * *");
+        await world.CreateAsync("interval", "@every 1d");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(repeated.GetProperty("existing").GetBoolean());
+            Assert.That((string?)(await OptionsAsync(world))["timezone"], Is.EqualTo("Asia/Tokyo"));
+            Assert.That(refused.Code, Is.EqualTo(1000));
+            Assert.That(refused.Message, Does.Contain("b:7000"));
+        }
+    }
+
+    [TestCase(9, 0)]
+    [TestCase(300, 1040)]
+    public async Task A_delay_under_the_name_of_a_finished_task_is_a_repeat_for_ten_minutes(int minutes, int code)
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        await world.CreateAsync("job", "+1s");
+        await world.PassAsync(2);
+        await world.RestartAsync(minutes * 60);
+
+        var single = await world.PostAsync("createTask", JobWorld.TaskOf("job", "+1s"));
+        var many = await world.DoAsync("createTasks", $$"""{"tasks": [{{JobWorld.TaskOf("job", "+1s")}}]}""");
+        await world.CreateAsync("job", "+1s", """ "if_exists": "replace" """);
+        await world.PassAsync(2);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(single.Code, Is.EqualTo(code));
+            Assert.That(many.GetProperty("results")[0].GetProperty("code").GetInt32(), Is.EqualTo(code));
+            Assert.That(world.Calls.Select(static call => call.RunId).Distinct().Count(), Is.EqualTo(2));
+        }
+    }
+
+    [TestCase(Payroll, "", true)]
+    [TestCase("0 9 25 5 *", "", true)]
+    [TestCase("0 9 1,2 * *", "", true)]
+    [TestCase(Payroll, """, "day_off": "skip" """, false)]
+    [TestCase(Payroll, """, "day_off": "previous" """, false)]
+    [TestCase(Payroll, """, "end_at": "2027-03-31T00:00:00Z" """, false)]
+    [TestCase("0 9 1-3 * *", "", false)]
+    [TestCase("0 9 * * MON", "", false)]
+    [TestCase("0 9 * * *", "", false)]
+    public async Task A_calendar_that_drops_a_month_needs_day_off(string format, string options, bool isRefused)
+    {
+        using var world = await WithCalendarAsync(ClusterVersions.Newest);
+
+        var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", format, WithCalendar + options));
+
+        Assert.That(answer.Code, Is.EqualTo(isRefused ? 1000 : 0), answer.Text);
+    }
+
+    [Test]
+    public async Task A_stored_task_keeps_a_calendar_that_drops_a_month_until_its_days_change()
+    {
+        // Before the switch, the skip is accepted and not stored, as by the previous release.
+        using var world = await WithCalendarAsync(ClusterVersions.Floor);
+        await world.DoAsync("apply", SetOf(JobWorld.TaskOf("job", Payroll, WithCalendar + """, "day_off": "skip" """)));
+        await world.RaiseToAsync(ClusterVersions.Newest);
+        await world.StepAsync();
+        Assert.That((await OptionsAsync(world))["day_off"], Is.Null);
+
+        await world.CreateAsync("job", Payroll, WithCalendar);
+        await world.DoAsync("apply", SetOf(JobWorld.TaskOf("job", Payroll, WithCalendar + """, "title": "a" """)));
+        await world.CreateAsync("job", Payroll, WithCalendar + """, "title": "b", "if_exists": "replace" """);
+        await world.OnJobAsync("updateTask", $"\"format\": \"{Payroll}\", \"title\": \"c\"");
+        var moved = await world.PostAsync("updateTask", """{"name": "job", "format": "0 9 26 * *"}""");
+        await world.OnJobAsync("updateTask", """ "day_off": "skip" """);
+        await world.OnJobAsync("updateTask", """ "format": "0 9 26 * *" """);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(moved.Code, Is.EqualTo(1000));
+            Assert.That(await world.BackupAsync("export"), Does.Contain("\"day_off\":\"skip\""));
+        }
+    }
+
+    [TestCase("0 0 9 ? * 2-6", false)]
+    [TestCase("0 0 9 ? * MON-FRI", true)]
+    [TestCase("quartz(0 0 9 ? * 2-6)", true)]
+    public async Task A_numbered_weekday_beside_a_question_mark_needs_a_dialect(string format, bool isAccepted)
+    {
+        using var world = new JobWorld();
+
+        var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", format));
+
+        Assert.That(answer.Code == 0, Is.EqualTo(isAccepted), answer.Text);
+    }
+
+    /// <summary>The oracle is <see cref="WithDefaults"/>, which restates the manual.</summary>
+    [Test]
+    public async Task Every_way_in_gives_the_same_task_with_its_defaults_left_out_or_written([Range(1, 40)] int seed)
+    {
+        var bare = RandomTask(new Random(seed), out var runsRarely);
+        var written = WithDefaults(bare, runsRarely);
+        using var first = await WithCalendarAsync(ClusterVersions.Newest);
+        await first.DoAsync("createTask", written.ToJsonString());
+        var expected = await DefinitionAsync(first);
+        var line = (await first.BackupAsync("export")).Split('\n').Single(static one => one.Contains("\"task\":"));
+
+        foreach (var task in (JsonObject[])[bare, written])
+        {
+            foreach (var (way, calls) in WaysIn(task, line))
+            {
+                using var world = await WithCalendarAsync(ClusterVersions.Newest);
+                foreach (var (call, body) in calls)
+                    await world.DoAsync(call, body);
+
+                var where = $"{way} of {task.ToJsonString()}";
+                Assert.That(await DefinitionAsync(world), Is.EqualTo(expected), where);
+                foreach (var repeat in (JsonObject[])[bare, written])
+                {
+                    var answer = await world.DoAsync("createTask", repeat.ToJsonString());
+                    Assert.That(answer.GetProperty("existing").GetBoolean(), where);
+                }
+            }
+        }
+    }
+
+    private static IEnumerable<(string Way, (string Call, string Body)[] Calls)> WaysIn(JsonObject task, string line)
+    {
+        var json = task.ToJsonString();
+        var isOnce = IsOnce(task);
+        var other = $$"""
+            {"name": "job", "format": "{{(isOnce ? "+9h" : "*/7 * * * *")}}", "retry": {"max_attempts": 3},
+             "callback": {"url": "http://shop.test/other", "timeout": 7} }
+            """;
+        yield return ("create", [("createTask", json)]);
+        yield return ("batch", [("createTasks", $$"""{"tasks": [{{json}}]}""")]);
+        yield return ("replace", [("createTask", other), ("createTask", With(task, "if_exists", "replace"))]);
+
+        // In an update, null asks for the default.
+        var update = task.DeepClone().AsObject();
+        update.TryAdd("retry", null);
+        update["callback"]!.AsObject().TryAdd("timeout", null);
+        yield return ("update", [("createTask", other), ("updateTask", update.ToJsonString())]);
+
+        // An export of the previous release has no must_report if it is false, so a line must write it.
+        var imported = JsonNode.Parse(line)!;
+        imported["task"] = task.DeepClone();
+        if (task["async"] is null || task["async"]!["must_report"] is not null)
+            yield return ("import", [("import?paused=false", imported.ToJsonString())]);
+        if (isOnce)
+            yield break;
+        yield return ("apply", [("apply", SetOf(json))]);
+        yield return ("second apply", [("apply", SetOf(other)), ("apply", SetOf(json))]);
+    }
+
+    private static JsonObject RandomTask(Random random, out bool runsRarely)
+    {
+        (string Format, bool RunsRarely)[] formats =
+        [
+            ("0 1 * * *", true), ("15 * * * *", true), ("*/5 * * * *", false), ("0 9 * * MON", true),
+            ("@every 2h", true), ("@every 10m", false), ("@delay 3h", true), ("@manual", true), ("1900000000", false),
+            ("1900000001", false),
+        ];
+        (var format, runsRarely) = formats[random.Next(formats.Length)];
+        var callback = new JsonObject { ["url"] = "http://shop.test/job" };
+        var task = new JsonObject { ["name"] = "job", ["format"] = format, ["callback"] = callback };
+        Maybe(callback, "timeout", random.GetItems([5, 30, 600], 1)[0]);
+        Maybe(callback, "expect", "done");
+        Maybe(task, "queue", "slow");
+        Maybe(task, "async", new JsonObject { ["timeout"] = 60 });
+        Maybe(task, "deadline", 3600);
+        Maybe(task, "retry", random.Next(2) == 0 ? new JsonObject { ["max_attempts"] = 5 } : new() { ["for"] = 7200 });
+        if (task["async"] is JsonObject job)
+            Maybe(job, "must_report", false);
+        if (format.Contains('*', StringComparison.Ordinal))
+        {
+            Maybe(task, "timezone", "Asia/Tokyo");
+            Maybe(task, "calendar", "work");
+            Maybe(task, "only_latest", true);
+        }
+
+        return task;
+
+        void Maybe(JsonObject parent, string name, JsonNode value)
+        {
+            if (random.Next(3) == 0)
+                parent[name] = value;
+        }
+    }
+
+    private static JsonObject WithDefaults(JsonObject bare, bool runsRarely)
+    {
+        var task = bare.DeepClone().AsObject();
+        var isOnce = IsOnce(task);
+        var callback = task["callback"]!.AsObject();
+        task.TryAdd("type", isOnce ? 2 : 1);
+        task.TryAdd("retry", new JsonObject { ["for"] = isOnce ? 86_400 : 3600 });
+        task.TryAdd("keep_runs", 20);
+        task.TryAdd("alert", true);
+        callback.TryAdd("method", "POST");
+        callback.TryAdd("timeout", runsRarely && task["async"] is null && task["queue"] is null ? 600 : 30);
+        task["async"]?.AsObject().TryAdd("must_report", callback["expect"] is null);
+        task.TryAdd("queue", "default");
+        if (!isOnce)
+            task.TryAdd("overlap", "queue");
+        return task;
+    }
+
+    private static bool IsOnce(JsonObject task) => ((string)task["format"]!).All(char.IsAsciiDigit);
+
+    private static string With(JsonObject task, string name, string value)
+    {
+        var changed = task.DeepClone();
+        changed[name] = value;
+        return changed.ToJsonString();
+    }
+
+    /// <summary>The definition as it is exported, without the set, which only an apply gives.</summary>
+    private static async Task<string> DefinitionAsync(JobWorld world)
+    {
+        var line = (await world.BackupAsync("export")).Split('\n').Single(static one => one.Contains("\"task\":"));
+        var task = JsonNode.Parse(line)!["task"]!.AsObject();
+        task.Remove("set");
+        return task.ToJsonString();
+    }
+
+    private static async Task<JsonObject> OptionsAsync(JobWorld world, string name = "job") =>
+        JsonObject.Create(await world.GetAsync($"queryTask?name={name}"))!;
+
+    private static async Task<JobWorld> WithCalendarAsync(ClusterVersion version)
+    {
+        var world = new JobWorld(version);
+        await world.DoAsync("setCalendar", """{"name": "work"}""");
+        await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
+        return world;
+    }
+
+    private static ApiParts WithOtherZone(ApiParts parts) =>
+        parts with { Settings = parts.Settings with { FindMemberWithOtherZone = static () => "b:7000" } };
+}

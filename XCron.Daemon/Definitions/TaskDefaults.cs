@@ -1,0 +1,156 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Definitions;
+
+/// <summary>
+/// Fills in the defaults that depend on other fields, on a setting or on the cluster version. Every way to create or
+/// change a task passes <see cref="Fill"/>. The constant defaults are declared in <see cref="TaskFields"/>.
+/// </summary>
+/// <param name="oneTimeRetryForMs">The setting default_retry_for.</param>
+/// <param name="findFormat">Returns the format that the task with a name will have, or null.</param>
+internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?> findFormat)
+{
+    public const long PeriodicRetryForMs = RetryTime.UsualPeriodicForMs;
+
+    /// <summary>The request of an apply can have a cycle, which is refused later.</summary>
+    private const int MaxPredecessors = 1000;
+
+    // The tasks of a batch mostly have the same schedule. Requests share these, and replace each value as a whole.
+    private readonly LastText _formats = new();
+    private volatile FormatTimeout? _lastTimeout;
+
+    /// <summary>Which of the fields without a constant default a request for a whole task has.</summary>
+    public static Chosen ChosenIn(in TaskDraft task)
+    {
+        var chosen = Chosen.None;
+        if (RetryOptions.AreGiven(in task))
+            chosen |= Chosen.Retry;
+        if (task.Has(TaskFields.Timeout))
+            chosen |= Chosen.Timeout;
+        if (task.Has(TaskFields.MustReport))
+            chosen |= Chosen.MustReport;
+        if (task.IsOneShot)
+            return chosen;
+        var namesZone = task.Has(TaskFields.Timezone) || ScheduleParser.NamesTimezone(task.Text(TaskFields.Format));
+        return namesZone ? chosen | Chosen.Timezone : chosen;
+    }
+
+    /// <summary>
+    /// For a request that has the name of a stored task: takes over the fields that a task keeps if they are left out.
+    /// Another value would move the task, or fail a service that has not changed.
+    /// </summary>
+    public static void Keep(ref TaskDraft task, Chosen chosen, in TaskDraft stored)
+    {
+        var staysLongJob = task.IsSet(TaskFields.JobTimeout) && stored.IsSet(TaskFields.JobTimeout);
+        if (staysLongJob && !chosen.HasFlag(Chosen.MustReport) && !JudgesResponse(in task))
+            task.Take(TaskFields.MustReport, in stored);
+        if (task.IsOneShot || stored.IsOneShot)
+            return;
+
+        if (!task.IsSet(TaskFields.Set))
+            task.Take(TaskFields.Set, in stored);
+        if (!chosen.HasFlag(Chosen.Timezone) && stored.IsSet(TaskFields.Timezone))
+            task.Take(TaskFields.Timezone, in stored);
+        var leavesDayOffOpen = task.IsSet(TaskFields.Calendar) && !task.IsSet(TaskFields.DayOff);
+        if (leavesDayOffOpen && TaskCalendar.HasChosenSkip(in stored))
+            task.Take(TaskFields.DayOff, in stored);
+    }
+
+    /// <summary>Completes the fields of a create or an update. Returns the error, or null.</summary>
+    public ApiError? Fill(ref TaskDraft task, ClusterVersion version)
+    {
+        // A node of 0.10 would fill in other values, and then take a repeated create for a different task. The
+        // exception is the retry of a one-time task, which it does not compare.
+        var isUpgraded = version.Has(Rule.SafeDefaults);
+        var isPeriodic = task.Type == TaskType.Periodic;
+        if (isUpgraded && isPeriodic && LeavesOut(in task, TaskFields.Timeout))
+        {
+            var hasOwnLimit = task.IsSet(TaskFields.JobTimeout) || task.IsSet(TaskFields.Queue);
+            var format = FormatOfChain(_formats.Of(task.Bytes(TaskFields.Format)));
+            task.Set(TaskFields.Timeout, hasOwnLimit ? TaskFields.Timeout.Default : RememberedTimeoutMsOf(format));
+        }
+
+        if (isUpgraded && task.IsSet(TaskFields.JobTimeout) && LeavesOut(in task, TaskFields.MustReport))
+            task.Set(TaskFields.MustReport, JudgesResponse(in task) ? 0 : 1);
+
+        var periodicRetryForMs = isUpgraded ? PeriodicRetryForMs : 0;
+        return RetryOptions.Complete(ref task, isPeriodic ? periodicRetryForMs : oneTimeRetryForMs)
+            ?? (isUpgraded || !isPeriodic ? null : FitPreviousRelease(ref task));
+    }
+
+    /// <summary>The timeout of a periodic task that has none.</summary>
+    /// <param name="format">For a follower, that of the first task of its chain, if that is known.</param>
+    /// <param name="hasOwnLimit">Whether it has async or a queue.</param>
+    public static long TimeoutMsOf(string format, bool hasOwnLimit)
+    {
+        var mayRunRarely = ScheduleParser.Parse(format, "UTC", 0) is ScheduleParse.Parsed { Schedule: var schedule }
+            && (schedule is ManualSchedule or AfterSchedule || Frequency.IsAtMostHourly(schedule));
+        return mayRunRarely && !hasOwnLimit ? EncodedDefinition.LongTimeoutMs : TaskFields.Timeout.Default;
+    }
+
+    private static bool LeavesOut(in TaskDraft task, TaskField field) =>
+        task.IsUpdate ? task.IsReset(field) : !task.Has(field);
+
+    private static bool JudgesResponse(in TaskDraft task) =>
+        task.IsSet(TaskFields.Expect) || task.IsSet(TaskFields.OkStatus);
+
+    /// <summary>Keeps out of the log what a node of 0.10 does not understand.</summary>
+    private static ApiError? FitPreviousRelease(ref TaskDraft task)
+    {
+        if (TaskCalendar.HasChosenSkip(in task))
+            task.Set(TaskFields.DayOff, (long)DayOff.Skip);
+        if (task.IsSet(TaskFields.RetryFor))
+            return NeedsUpgrade(TaskRefusals.PeriodicRetryFor);
+        var isOnlyLatestAlone = task.IsSet(TaskFields.OnlyLatest) && !task.IsSet(TaskFields.DoneWithin);
+        return isOnlyLatestAlone ? NeedsUpgrade(TaskRefusals.OnlyLatestAlone) : null;
+
+        static ApiError NeedsUpgrade(Wording what) => new(
+            ApiCode.Conflict,
+            NodeRefusals.UpgradePending(what, Rule.SafeDefaults.Since.Name(), NodeRefusals.NotSwitched),
+            ApiReason.UpgradePending);
+    }
+
+    private long RememberedTimeoutMsOf(string format)
+    {
+        var last = _lastTimeout;
+        if (last is not null && last.Format == format)
+            return last.TimeoutMs;
+        var timeoutMs = TimeoutMsOf(format, hasOwnLimit: false);
+        _lastTimeout = new(format, timeoutMs);
+        return timeoutMs;
+    }
+
+    /// <summary>A follower runs as often as the first task of its chain.</summary>
+    private string FormatOfChain(string format)
+    {
+        for (var steps = 0; steps < MaxPredecessors; steps++)
+        {
+            if (ScheduleParser.ReadAfter(format) is not { } after || findFormat(after.Name) is not { } earlier)
+                break;
+            format = earlier;
+        }
+
+        return format;
+    }
+
+    private sealed record FormatTimeout(string Format, long TimeoutMs);
+}
+
+/// <summary>The fields that a request has, among those whose default can differ from one request to the next.</summary>
+[Flags]
+internal enum Chosen
+{
+    None = 0,
+    Retry = 1,
+    Timeout = 2,
+    MustReport = 4,
+    Timezone = 8,
+    All = Retry | Timeout | MustReport | Timezone,
+}
