@@ -209,6 +209,19 @@ internal sealed class UnresolvedTimesTests : IDisposable
     }
 
     [Test]
+    public async Task A_finished_task_stays_as_long_as_its_problem([Values] bool isDismissed)
+    {
+        await _world.CreateAsync("job", Daily, $"{Plain}, \"max_runs\": 1");
+        await RunAsync(day: 1);
+        await RunAsync(day: 5);
+        Assert.That(await ProblemsAsync(), Is.EqualTo("runs_unresolved job 0 x1"));
+
+        await (isDismissed ? OnDayAsync("dismissRun", 0) : RunAsync(day: 16));
+
+        Assert.That(_world.Tasks.FindByName("job"), Is.Null);
+    }
+
+    [Test]
     public async Task A_long_outage_takes_little_memory()
     {
         await _world.CreateAsync("job", Daily, Plain);

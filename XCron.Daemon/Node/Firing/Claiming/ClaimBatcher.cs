@@ -219,17 +219,17 @@ internal sealed class ClaimBatcher(
             claim.Plan ??= calendar.After(record.Plan!, claim, nowMs);
         }
 
-        if (claim is not null && terms.Type == TaskType.Periodic)
-            AddUnresolved(claim, task, nowMs);
-        return DebtPlanner.Complete(claim, record, terms, task.Schedule, nowMs);
-    }
-
-    /// <summary>Names the times that the claim misses, and drops those older than failed_retention.</summary>
-    private void AddUnresolved(ClaimRun claim, in PlannedTask task, long nowMs)
-    {
-        claim.UnresolvedMs.Add(MissedPlanner.OfClaim(claim, task.Record, task.Schedule, tasks, nowMs));
-        if (task.Record.Unresolved is not null)
+        if (claim is not null && record.Unresolved is { } unresolved)
+        {
+            // These times are a problem for failed_retention, so a finished task stays that long too.
             claim.ExpiredUntilMs = nowMs - (long)options.FailedRetention.TotalMilliseconds;
+            if (claim.Action == ClaimAction.Sweep && unresolved.LastNoticedMs > claim.ExpiredUntilMs)
+                return null;
+        }
+
+        if (claim is not null && terms.Type == TaskType.Periodic)
+            claim.UnresolvedMs.Add(MissedPlanner.OfClaim(claim, record, task.Schedule, tasks, nowMs));
+        return DebtPlanner.Complete(claim, record, terms, task.Schedule, nowMs);
     }
 
     /// <summary>Returns null if the task has no calendar.</summary>
