@@ -169,9 +169,9 @@ internal sealed class UnresolvedTimesTests : IDisposable
         await RunAsync(day: 2);
         Assert.That(await ProblemsAsync(), Does.Contain("job 0").And.Contain("next 1"));
 
-        await _world.OnJobAsync("updateTask", """ "only_latest": true, "done_within": 3600 """);
+        await _world.OnJobAsync("updateTask", "\"only_latest\": true");
 
-        Assert.That(await ProblemsAsync(), Does.Not.Contain("runs_unresolved"));
+        Assert.That(await ProblemsAsync(), Is.Empty);
         Assert.That(_world.Tasks.FindByName("job")!.Unresolved, Is.Null);
     }
 

@@ -238,8 +238,14 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             return;
 
         var row = Array.Find(before.Rows, row => row.Sequence == retry.RunSequence && row.Status != RunStatus.Skipped);
-        if (task.Open.ExceptBy(before.Open.Select(static run => run.Sequence), static run => run.Sequence).ToArray()
-            is not [var opened] || opened.Sequence != retry.RunSequence)
+        OpenRun[] added =
+            [.. task.Open.ExceptBy(before.Open.Select(static run => run.Sequence), static run => run.Sequence)];
+
+        // The retry of an open run only brings its next attempt forward, as when a pause holds it.
+        var wasOpen = Array.Exists(before.Open, run => run.Sequence == retry.RunSequence);
+        if (wasOpen && added is [] && Array.Exists(task.Open, run => run.Sequence == retry.RunSequence))
+            return;
+        if (added is not [var opened] || opened.Sequence != retry.RunSequence)
             verdict.Wrong(task, $"has changed the id of run {retry.RunSequence} in a retry", step.AtMs);
         else if (row is not null && (row.Status == RunStatus.Ok || opened.ScheduledMs != row.ScheduledMs
             || opened.Attempt < row.Attempt || (retry.Attempt != 0 && retry.Attempt != row.Attempt)))
