@@ -18,29 +18,30 @@ internal static class CallRemarks
             + "timeout or retry settings apply from the next attempt, but a run that has started keeps its body.",
         "deleteTask" => "It is refused if the task has followers, or if a worker may have one of its long jobs.",
         "pauseTask" =>
-            "A run that has started goes on with its retries, unless the task has in_order or retry.for. A later pause "
-            + "or resume replaces until.",
+            "Retries wait, but an attempt in progress goes on. A later pause or resume replaces until.",
         "changeTasks" =>
             "It needs at least one filter. It writes 500 tasks at a time, and goes on if you disconnect. After an "
             + "error, data says how far it got, and you can send it again. To change only what a person has seen, make "
             + "a dry run with list_ids, and send its task_ids. retry sends unresolved runs with their own ids. dismiss "
             + "ends the failures of one-time tasks, and with until those of periodic tasks too.",
         "apply" =>
-            "All changes are made, or none. An option that you leave out gets its default. prune never deletes queues "
-            + "or calendars. A task that has finished stays in its set, so no apply starts it again.",
+            "All changes are made, or none. An option that you leave out gets its default. A task keeps only its "
+            + "timezone, its must_report and a day_off of skip. prune never deletes queues or calendars. A task that "
+            + "has finished stays in its set, so no apply starts it again.",
         "runTask" =>
             "It also works on a paused or finished task. Without scheduled_time and again, each call is another run "
             + "with a new id. A run with its own body replaces no other run, and keeps that body for its retries.",
         "retryRun" =>
-            "The run gets max_attempts more attempts, with the present definition of its task. A run that waits for a "
-            + "retry gets that attempt now. Nothing is sent if the run has succeeded. A dismissed or forgotten run is "
-            + "sent with a warning, so let a script set unless_settled.",
+            "The run gets its retries anew, with the present definition of its task. A run that waits for a retry "
+            + "gets that attempt now. Nothing is sent if the run has succeeded. A dismissed or forgotten run is sent "
+            + "with a warning, so let a script set unless_settled.",
         "dismissRun" =>
-            "Afterwards, only a call that names the run sends it again. The dismissal stops further attempts only if "
-            + "the task has in_order or retry.for. Otherwise the response warns.",
+            "Afterwards, only a call that names the run sends it again. Its retries end, but an attempt in progress "
+            + "goes on.",
         "backfill" =>
             "It leaves out runs that are dismissed, and without again those that have succeeded or are forgotten. It "
-            + "ignores start_at, deadline and needs. The same request continues a backfill that has stopped.",
+            + "ignores start_at and deadline, and waits for needs. The same request continues a backfill that has "
+            + "stopped.",
         "runFailed" =>
             "Send same_id after a failure. Without it, each run gets a new id, and the service does the work again. A "
             + "run whose work may be done is then refused, unless you select it by error or run_ids.",

@@ -23,7 +23,7 @@ internal sealed class ChangeCommand(string verb)
 
     public static readonly CliCommand Pause = new ChangeCommand("pause").Define(
         "Stop tasks from starting new runs",
-        "A run that has started goes on. To stop a whole queue, use \"xcron queue pause\".",
+        "Retries wait, but an attempt in progress goes on. To stop a whole queue, use \"xcron queue pause\".",
         "--url-prefix http://billing.internal/ --for 2h",
         Until,
         For);

@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
@@ -49,29 +47,7 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
         var headers = task.Headers.Select(static header => $"{header.Name.ToLowerInvariant()}:{header.Value}");
         return new(
             after, after is null ? task.Format : "", task.Calendar, task.WorkingDays, task.MaxRuns, task.Method,
-            task.Url, string.Join('\n', headers), TokensOf(task.Body.IsEmpty ? "{}"u8 : task.Body.Span));
-    }
-
-    /// <summary>A text that is the same however the JSON is spaced or escaped.</summary>
-    private static string TokensOf(ReadOnlySpan<byte> body)
-    {
-        List<string> tokens = [];
-        var json = new Utf8JsonReader(body);
-        try
-        {
-            while (json.Read())
-            {
-                var value = json.ValueIsEscaped ? json.GetString()! : Encoding.UTF8.GetString(json.ValueSpan);
-                tokens.Add($"{(int)json.TokenType} {value.Length} {value}");
-            }
-
-            return string.Concat(tokens);
-        }
-        catch (InvalidOperationException)
-        {
-            // A string has half of a surrogate pair, so only its bytes can be compared.
-            return Convert.ToHexString(body);
-        }
+            task.Url, string.Join('\n', headers), TaskItem.TokensOf(task.Body.IsEmpty ? "{}"u8 : task.Body.Span));
     }
 
     private static bool RunsByItself(TaskRecord task) => !task.IsFinished && !task.Definition.IsManual;

@@ -63,8 +63,30 @@ internal static class TaskItem
             var ifMissing = field == TaskFields.Body && !task.IsGet ? "{}"u8 : "null"u8;
             var declaredJson = task.IsSet(field) ? task.Bytes(field) : ifMissing;
             var storedJson = stored.IsSet(field) ? stored.Bytes(field) : ifMissing;
-            if (HaveSameTokens(declaredJson, storedJson))
+            if (TokensOf(declaredJson) == TokensOf(storedJson))
                 task.Set(field, stored.Bytes(field).ToArray());
+        }
+    }
+
+    /// <summary>A text that is the same however the JSON is spaced or escaped.</summary>
+    public static string TokensOf(ReadOnlySpan<byte> document)
+    {
+        List<string> tokens = [];
+        var json = new Utf8JsonReader(document);
+        try
+        {
+            while (json.Read())
+            {
+                var value = json.ValueIsEscaped ? json.GetString()! : Encoding.UTF8.GetString(json.ValueSpan);
+                tokens.Add($"{(int)json.TokenType} {value.Length} {value}");
+            }
+
+            return string.Concat(tokens);
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair, so only its bytes can be compared.
+            return Convert.ToHexString(document);
         }
     }
 
@@ -97,32 +119,5 @@ internal static class TaskItem
         }
 
         return errors;
-    }
-
-    private static bool HaveSameTokens(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
-    {
-        var left = new Utf8JsonReader(one);
-        var right = new Utf8JsonReader(other);
-        try
-        {
-            while (left.Read())
-            {
-                if (!right.Read() || left.TokenType != right.TokenType)
-                    return false;
-                var isEscaped = left.ValueIsEscaped || right.ValueIsEscaped;
-                var isSameValue = isEscaped
-                    ? left.GetString() == right.GetString()
-                    : left.ValueSpan.SequenceEqual(right.ValueSpan);
-                if (!isSameValue)
-                    return false;
-            }
-
-            return true;
-        }
-        catch (InvalidOperationException)
-        {
-            // A string has half of a surrogate pair, so only its bytes can be compared.
-            return false;
-        }
     }
 }
