@@ -112,7 +112,7 @@ internal static class MeterWiring
                 status.CountProblems());
         metrics.ObserveGauge(
             "xcron.runs.retrying", "{run}",
-            "Runs of one-time tasks with alerts that count for runs_retrying. The same on every node.",
+            "Runs of tasks with alerts that count for runs_retrying. The same on every node.",
             () => status.CountRetrying());
         metrics.ObserveByTag(
             "xcron.queue.oldest_wait", "s", "How long the oldest due run of a queue has waited for its turn.", "queue",
