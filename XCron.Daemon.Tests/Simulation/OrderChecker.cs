@@ -187,7 +187,8 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
         var isAllowed = row.Status == RunStatus.Skipped
             ? !model.IsInOrder || !task.Definition.InOrder
             : row.Status == RunStatus.Cancelled || !model.Insisted.Contains(timeMs) || model.Definition.MaxAttempts == 1
-                || step.Command.Report is { NoRetry: true };
+                || step.Command.Report is { NoRetry: true }
+                || (model.Definition.AsyncMustReport && row.HttpStatus == 200);
         if (isDropped && !isAllowed)
             _verdict.Wrong(task, $"has dropped {timeMs}: {row.Error}", step.AtMs);
         model.GivenUp.UnionWith(model.Owed.GetViewBetween(timeMs, row.LastScheduledMs).Append(timeMs));

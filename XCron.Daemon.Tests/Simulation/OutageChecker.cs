@@ -1,11 +1,12 @@
 using System.Text.Json;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
 /// Judges <see cref="OutageWorkload"/> by what the operator was told and the shop has got. The log only tells when the
-/// first failure of an order was recorded.
+/// first failure of an order was recorded, and when a resume has started its retry.for anew.
 /// </summary>
 internal sealed class OutageChecker(History history, OutageWorkload workload, SimulatedTimeouts timeouts)
 {
@@ -24,6 +25,10 @@ internal sealed class OutageChecker(History history, OutageWorkload workload, Si
     private readonly Dictionary<TaskId, long> _failedMs = history.Log
         .Where(static one => one is { Kind: LogKind.Finish, After.Run.LastAttempt: not null })
         .DistinctBy(static one => one.Task).ToDictionary(static one => one.Task, static one => one.AtMs);
+
+    private readonly ILookup<TaskId, long> _resumedMs = history.Log
+        .Where(static one => one is { Before.Phase: TaskPhase.Paused, After.Phase: TaskPhase.Scheduled })
+        .ToLookup(static one => one.Task, static one => one.AtMs);
 
     public SimulationReport Judge() => new()
     {
@@ -77,7 +82,8 @@ internal sealed class OutageChecker(History history, OutageWorkload workload, Si
             OrderKind.Sale => call.ScheduledMs + OutageWorkload.DeadlineMs,
             OrderKind.Short or OrderKind.Poison or OrderKind.Stuck
                 when _failedMs.TryGetValue(call.Task, out var failedMs) && !IsLost(failedMs) =>
-                failedMs + OutageWorkload.ShortForMs,
+                _resumedMs[call.Task].Where(atMs => atMs <= call.StartMs).Append(failedMs).Max()
+                    + OutageWorkload.ShortForMs,
             _ => long.MaxValue,
         };
         return call.StartMs - SkewMs > lastMs && !history.HadClockFaults && !WasAsked(call.Story, "retryRun");

@@ -105,9 +105,10 @@ internal sealed class StateChecker(string context) : IStateObserver
 
         var counters = state.Counters;
         long Count(Func<TaskRecord, bool> isSo) => all.Count(isSo);
-        Require(counters.Running == Count(task => task.Run is not null), "running");
+        var held = Count(task => task.HasOnlyHeldRuns);
+        Require(counters.Running == Count(task => task.Run is not null) - held, "running");
         Require(counters.Scheduled == Count(t => t.Run is null && t.Phase == TaskPhase.Scheduled), "scheduled");
-        Require(counters.Paused == Count(t => t.Run is null && t.Phase == TaskPhase.Paused), "paused");
+        Require(counters.Paused == Count(t => t.Run is null && t.Phase == TaskPhase.Paused) + held, "paused");
         Require(counters.Completed == Count(task => task.Phase == TaskPhase.Completed), "completed");
         Require(counters.Failed == Count(task => task.Phase == TaskPhase.Failed), "failed");
         Require(counters.Expired == Count(task => task.Phase == TaskPhase.Expired), "expired");
