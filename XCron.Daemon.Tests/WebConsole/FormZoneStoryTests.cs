@@ -98,6 +98,7 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
 
     [TestCase(""" "format": "0 1 29 2 *", "misfire": "skip", "overlap": "allow", "deadline": 60 """)]
     [TestCase(""" "format": "0 1 29 2 *", "done_within": 90, "only_latest": true, "misfire": "fire_all" """)]
+    [TestCase(""" "format": "0 1 29 2 *", "only_latest": true """)]
     [TestCase(""" "format": "0 1 29 2 *", "done_within": 90, "in_order": true, "needs": ["first"] """)]
     [TestCase(""" "format": "@after first", "timezone": "UTC", "in_order": true """)]
     public async Task Trying_each_answer_and_going_back_changes_nothing(string options)

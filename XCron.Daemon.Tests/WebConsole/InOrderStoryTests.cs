@@ -75,6 +75,12 @@ internal sealed class InOrderStoryTests
 
         await Expect(cells).ToContainTextAsync(["✓", "✓", "✓", "∅"]);
 
+        // The preview refuses some expressions that a stored task may keep.
+        await page.Page.RouteAsync("**/xcron/previewSchedule*", static route => route.FulfillAsync(
+            new() { Body = """{"code":1010,"message":"ambiguous"}""" }));
+        await page.GoToAsync("/tasks/1");
+        await Expect(cells).ToHaveTextAsync(["✓", "✓", "✓"]);
+
         async Task RunAsync(int from, int to, bool again, string question)
         {
             await page.ClickAsync("Run a range…");

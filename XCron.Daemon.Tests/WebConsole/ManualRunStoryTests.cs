@@ -67,7 +67,7 @@ internal sealed class ManualRunStoryTests
         await page.GoToAsync("/new");
         await page.Page.GetByLabel("Only when started").CheckAsync();
         await page.FillAsync("URL to call", receiver.Url);
-        await page.Page.GetByText("Timeout, long jobs and the expected response").ClickAsync();
+        await page.Page.GetByText("Long jobs and the expected response").ClickAsync();
         await page.FillAsync("Time limit of a long job", "600");
         await page.Page.Locator("#must_report").SelectOptionAsync("true");
         await page.Page.GetByText("Attempts and alerts").ClickAsync();

@@ -13,9 +13,8 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
     public async Task The_form_asks_how_long_to_try_and_a_retrying_order_can_be_paused_retried_and_dismissed()
     {
         await Tab.GoToAsync("/new");
-        await Expect(Tab.Page.GetByLabel(Question)).ToHaveCountAsync(0);
         await Tab.Page.GetByLabel("Once", new() { Exact = true }).CheckAsync();
-        await Expect(Tab.Page.GetByLabel(Question)).ToHaveValueAsync("24 h");
+        await Expect(Tab.Page.GetByLabel(Question)).ToHaveValueAsync("");
         await Tab.FillAsync("URL to call", Receiver.Url);
         await Tab.Page.Locator("#name").FillAsync("order/1");
         await Tab.FillAsync(Question, "\u30002小时");

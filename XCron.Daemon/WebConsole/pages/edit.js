@@ -19,9 +19,6 @@ await loadStyles(new URL('edit.css', import.meta.url));
 
 /** @typedef {import('../parts/form.js').Form} Form */
 
-/** A task that runs once should outlast a night in which its service is down. */
-const UsualRetry = { for: 86_400 };
-
 /** Milliseconds. What is only half typed is not yet wrong. */
 const TypingPause = 200;
 
@@ -39,7 +36,7 @@ export function open(id) {
 
 /** @implements {Form} */
 class Editor {
-  values = formValuesOf({ type: 1, format: FirstSchedule, timezone: readerZone(), name: may.names, retry: UsualRetry });
+  values = formValuesOf({ type: 1, format: FirstSchedule, timezone: readerZone(), name: may.names });
   /** @type {Form['error']} */
   error = null;
 

@@ -108,7 +108,7 @@ function drawChosen(task, { unix, run, isForgotten }, owed, view) {
   const buttons = debt ? drawRemedies(task, debt, view.after)
     : run && isBodyForgotten(run) ? null
     : run?.status === 'ok' ? may.write && drawButton(runAgain, text.action.again)
-    : run && statusOf(run) === 'retrying' && (task.in_order || task.retry.for) ? drawRemedies(task, run, view.after)
+    : run && statusOf(run) === 'retrying' ? drawRemedies(task, run, view.after)
     : task.in_order && run?.repair === 'wait' ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
     : run ? isRetriable(run) && [
       drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),

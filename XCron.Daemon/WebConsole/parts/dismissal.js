@@ -26,7 +26,7 @@ export async function dismiss(task, runs) {
   const when = timeOf(task, unix);
   const { choice, note, isChecked } = await askFirst({
     title: words.dismissTitle(number(countOf(runs)), nameOf(task)),
-    loss: (isOne ? words.one : words.until)(when) + (task.in_order ? words.neverSent : words.changesNoRun),
+    loss: (isOne ? words.one : words.until)(when) + (task.in_order ? words.neverSent : words.endsRetries),
     lines: isOne ? workOf(last) : [],
     note: words.note,
     option: task.watched && (task.predecessor || task.followers) ? words.chain : undefined,

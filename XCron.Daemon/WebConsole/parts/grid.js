@@ -17,6 +17,7 @@ const MaxColumns = 35;
 const ColumnsBeforeRoot = 3;
 const RunsRead = 100;
 const DaySeconds = 86_400;
+const BadExpression = 1010;
 
 /** Each state has a sign, so that it does not depend on colour. */
 const Signs = {
@@ -146,8 +147,13 @@ async function gapsOf(task, history, runs) {
   if (times.length === 0 || /^@(every|delay|manual|after)/i.test(format)) return [];
   const after = Math.max(Math.min(...times), now() - RunsRead * DaySeconds, Number(start_at ?? 0));
   const schedule = { format, timezone, calendar, day_off, working_days: working_days?.join() };
-  /** @type {Answers['previewSchedule']} */
-  const preview = await get('previewSchedule', { ...schedule, after: Math.floor(after), count: RunsRead });
+  /** @type {Pick<Answers['previewSchedule'], 'times'>} */
+  const preview = await get('previewSchedule', { ...schedule, after: Math.floor(after), count: RunsRead })
+    .catch(failure => {
+      // A stored task can keep an expression that is refused for new tasks, and by the preview.
+      if (failure.code !== BadExpression) throw failure;
+      return { times: [] };
+    });
   const dateOf = datesIn(timezone);
   const days = new Set(runs.map(run => dateOf(run.scheduled_time)));
   const last = Math.max(...times);

@@ -8,7 +8,7 @@ import { resume, resumeQueue } from './actions.js';
 import { describe, drawDetails } from './findings.js';
 import { dismiss, retry } from './on-demand.js';
 import { runAt } from './run-list.js';
-import { needsRepair, statusOf } from './runs.js';
+import { canTryNow, needsRepair } from './runs.js';
 
 /** @typedef {(action: Promise<unknown>) => Promise<unknown>} After Shows the result of an action when it has ended. */
 
@@ -20,10 +20,9 @@ export const drawAction = (after, label, action) => h('button', {
 
 /** A run that has yet to start has nothing to retry. @param {Task} task @param {Run} run @param {After} after */
 export function drawRemedies(task, run, after) {
-  const isRetrying = statusOf(run) === 'retrying' && (task.in_order || task.retry.for);
   return may.operate && [
     run.cause === 'paused' ? drawAction(after, text.action.resume, () => resume([task]))
-      : isRetrying ? drawAction(after, text.action.tryNow, () => retry(task, run))
+      : canTryNow(task, run) ? drawAction(after, text.action.tryNow, () => retry(task, run))
       : needsRepair(run) && !(run.cause && run.missed) && drawAction(after, text.action.retry, () => retry(task, run)),
     drawAction(after, text.action.dismiss, () => dismiss(task, [run])),
   ];

@@ -60,10 +60,9 @@ function startOf(tasks) {
 
 /** An extra run is owed to no due time, so even a task in order gives up on it. @param {Known} task */
 function retriesOf({ retry, type, in_order, next_run_time, predecessor, state }) {
-  if (retry?.for) return words.keepsTrying(duration(retry.for));
-  if (!retry?.max_attempts) return words.ownLimits;
+  if (!retry) return words.ownLimits;
   if (retry.max_attempts === 1) return words.oneAttempt;
-  const limit = words.attempts(retry.max_attempts);
+  const limit = retry.for ? words.keepsTrying(duration(retry.for)) : words.attempts(retry.max_attempts);
   if (in_order) return limit + words.unlikeScheduled;
   const hasNextRun = type === Repeating && state !== 'paused' && (next_run_time || predecessor);
   return hasNextRun ? limit + words.endsAtNextRun : limit;

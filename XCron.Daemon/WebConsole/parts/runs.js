@@ -57,9 +57,16 @@ export const drawNextAttempt = ({ next_attempt_time: next }) =>
 const isRetrying = run => run.next_attempt_time
   || ['running', 'waiting'].includes(run.status) && run.error && !run.accept_time && !run.waits_for;
 
-/** An open run goes on although its time is dismissed. @param {OwnRun} run */
+/** An attempt in progress goes on although its time is dismissed. @param {OwnRun} run */
 export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed'
   : isRetrying(run) ? 'retrying' : run.status;
+
+/** Whether a person can end the wait for the next attempt. @param {Task} task @param {OwnRun} run */
+export const canTryNow = ({ in_order, retry, paused }, run) =>
+  statusOf(run) === 'retrying' && Boolean(in_order || retry.for || paused);
+
+/** A one-time task with retry.for, whose run waits while its service is down. @param {Task} task */
+export const sparesService = ({ type, retry }) => type !== Repeating && Boolean(retry.for);
 
 /** @param {{ repair?: string }} [time] */
 export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';
@@ -87,8 +94,8 @@ export const isHeld = ({ state, next_run_time: next }) =>
 export const isBehind = task => Boolean(task.next_repair?.cause);
 
 /** What a task that is held waits for. @param {Task} task */
-export const holderOf = ({ state, waits_for, retry, queue }) =>
-  text.cause[waits_for || state === 'running' ? 'earlier_run' : retry.for && !queue ? 'service' : 'queue'];
+export const holderOf = task => text.cause[task.waits_for || task.state === 'running' ? 'earlier_run'
+  : sparesService(task) && !task.queue ? 'service' : 'queue'];
 
 /**
  * The number and the span of a row of missed times.

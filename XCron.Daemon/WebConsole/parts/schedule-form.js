@@ -50,7 +50,7 @@ export class ScheduleForm {
   async #askForPreview() {
     const { format, timezone, calendar, day_off, working_days } = this.form.values;
     const rule = calendar && takesCalendar(withFormat(this.form.values))
-      && { calendar, day_off: day_off === 'skip' ? '' : day_off, working_days: numbers.read(working_days).join() };
+      && { calendar, day_off, working_days: numbers.read(working_days).join() };
     await this.#preview.ask({ format: format.normalize('NFKC'), timezone: timezone.trim(), count: 5, ...rule });
     const { data, error } = this.#preview;
     if (!timezone.trim() && !error) this.#learn({ defaultZone: data?.timezone ?? '' });
@@ -184,6 +184,6 @@ export const timeInput = (form, name, properties, hint) =>
 const drawRule = (form, calendars) => h('div', { key: 'rule', class: 'rule' },
   select(form, 'calendar', ['', ...calendars], { '': words.noCalendar }),
   form.values.calendar && [
-    select(form, 'day_off', ['skip', 'next', 'previous'], words.daysOff),
+    select(form, 'day_off', ['', 'skip', 'next', 'previous'], words.daysOff),
     input(form, 'working_days', { class: 'code-input' }),
   ]);

@@ -74,7 +74,7 @@ function drawFacts(task) {
     [words.dismissedUntil, time(task.dismissed_until, dateAndClock)],
     [words.timeout, duration(task.callback.timeout)],
     [words.attempts, task.retry.max_attempts],
-    [words.retryFor, task.retry.for && duration(task.retry.for)],
+    [words.retryFor, !task.in_order && task.retry.for && duration(task.retry.for)],
     [words.expect, typeof task.callback.expect === 'string' && h('code', {}, task.callback.expect)],
     [words.okStatus, task.callback.ok_status?.join(', ')],
     [words.jobTimeout, task.async && duration(task.async.timeout)],

@@ -10,7 +10,7 @@ import { backfill, pauseWithNote, runNow } from './on-demand.js';
 import { drawAction, drawLink } from './remedies.js';
 import {
   drawLength, drawNextAttempt, drawSchedule, drawState, drawStatus, errorOf, holderOf, isHeld, isManual, statusOf,
-  uniqueNameOf,
+  sparesService, uniqueNameOf,
 } from './runs.js';
 
 const Repeating = 1;
@@ -73,7 +73,7 @@ function drawActions(task, view, isRetrying) {
   const all = {
     resume: task.paused && drawAction(view.after, words.resume, () => resume([task])),
     pause: !task.paused && mayRunAgain(task) && drawAction(view.after, words.pause, () => pause([task])),
-    run: may.write && !(task.retry.for && isRetrying) && drawAction(view.after, words.run, () => runNow([task])),
+    run: may.write && !(sparesService(task) && isRetrying) && drawAction(view.after, words.run, () => runNow([task])),
     edit: may.write && drawLink(`/tasks/${task.task_id}/edit`, words.edit),
     range: may.write && timeZone && canBackfill(task) && drawAction(view.after, words.runRange,
       () => backfill(part => part.askAndBackfill(task, timeZone, view.chosen ?? task.last_run?.scheduled_time))),
@@ -95,6 +95,5 @@ function drawActions(task, view, isRetrying) {
 const canBackfill = ({ type, format, only_latest, backfill: last }) =>
   type === Repeating && !only_latest && !/^\s*@(every|delay|manual)/i.test(format) && (!last || last.end_time);
 
-/** Tasks with @after, @delay or retry.for go on although they have no next time. @param {Task} task */
-const mayRunAgain = ({ type, state, next_run_time, retry: { for: seconds } }) =>
-  next_run_time || (type === Repeating || seconds) && ['scheduled', 'waiting', 'running'].includes(state);
+/** Tasks with @after, @delay or retries go on although they have no next time. @param {Task} task */
+const mayRunAgain = ({ state, next_run_time }) => next_run_time || ['scheduled', 'waiting', 'running'].includes(state);

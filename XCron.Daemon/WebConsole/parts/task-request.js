@@ -90,10 +90,11 @@ export const takesCalendar = values => isRepeating(values) && !/^\s*@(after|dela
 const hasCalendar = values => takesCalendar(values) && values.calendar !== '';
 
 /** @param {Values} values */
-const countsAttempts = values => isRepeating(values) || values.retry_for.trim() === '';
+const countsAttempts = values => values.retry_for.trim() === '';
 
 /**
  * In the request's order. `within` and `as`: where the API has it. `applies`: otherwise the API would refuse it.
+ * `usual`: a default that is the same for every task, and is not sent. A field with any other default starts empty.
  * @type {Record<string, {
  *   kind: Kind, within?: string, as?: string, usual?: string, applies?: (values: Values) => boolean }>}
  */
@@ -102,7 +103,7 @@ const Fields = {
   format: { kind: schedule },
   timezone: { kind: words },
   calendar: { kind: words, applies: takesCalendar },
-  day_off: { kind: words, usual: 'skip', applies: hasCalendar },
+  day_off: { kind: words, applies: hasCalendar },
   working_days: { kind: numbers, applies: hasCalendar },
   name: { kind: words },
   title: { kind: words },
@@ -111,20 +112,20 @@ const Fields = {
   body: { kind: exactJson, within: 'callback', usual: '{}', applies: values => values.sends === 'body' },
   text: { kind: exactText, within: 'callback', applies: values => values.sends === 'text' },
   headers: { kind: pairs, within: 'callback' },
-  timeout: { kind: period, within: 'callback', usual: period.show(30) },
+  timeout: { kind: period, within: 'callback' },
   expect: { kind: expected, within: 'callback' },
   ok_status: { kind: numbers, within: 'callback' },
   job_timeout: { kind: period, within: 'async', as: 'timeout' },
   heartbeat: { kind: period, within: 'async' },
-  must_report: { kind: json, within: 'async', usual: 'false' },
-  retry_for: { kind: period, within: 'retry', as: 'for', applies: values => !isRepeating(values) },
-  max_attempts: { kind: amount, within: 'retry', usual: '5', applies: countsAttempts },
-  min_backoff: { kind: period, within: 'retry', usual: period.show(1), applies: countsAttempts },
-  max_backoff: { kind: period, within: 'retry', usual: period.show(300), applies: countsAttempts },
+  must_report: { kind: json, within: 'async', applies: values => values.job_timeout.trim() !== '' },
+  retry_for: { kind: period, within: 'retry', as: 'for' },
+  max_attempts: { kind: amount, within: 'retry', applies: countsAttempts },
+  min_backoff: { kind: period, within: 'retry', applies: countsAttempts },
+  max_backoff: { kind: period, within: 'retry', applies: countsAttempts },
   misfire: { kind: words, usual: 'fire_once', applies: values => isRepeating(values) && hasDueTimes(values) },
   overlap: { kind: words, usual: 'queue', applies: isRepeating },
   done_within: { kind: period, applies: takesCalendar },
-  only_latest: { kind: json, usual: 'false', applies: values => takesCalendar(values) && values.done_within !== '' },
+  only_latest: { kind: json, usual: 'false', applies: isRepeating },
   in_order: { kind: json, usual: 'false', applies: isScheduled },
   needs: { kind: names, applies: isScheduled },
   deadline: { kind: period },
@@ -210,6 +211,11 @@ export function changesOf(before, after) {
     const value = valueIn(after, name);
     if (JSON.stringify(value) !== JSON.stringify(valueIn(before, name))) put(changes, name, value ?? null);
   }
-  if (before.async && !after.async) changes.async = null;
+  for (const group of ['async', 'retry']) {
+    if (before[group] && !after[group]) changes[group] = null;
+  }
+
+  // An update that removes done_within would also remove only_latest.
+  if (changes.done_within === null && after.only_latest) changes.only_latest = true;
   return changes;
 }

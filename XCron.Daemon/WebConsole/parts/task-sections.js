@@ -69,26 +69,26 @@ export const drawCall = (form, saved) => section(words.call,
   h('div', { class: 'body' },
     textArea(form, form.values.sends, { class: 'code-input' }),
     choice(form, 'sends', words.sends, words.bodies)),
-  folded(words.success, saved, [
-    input(form, 'timeout'),
+  folded(words.success, saved, thatApply(form, [
     input(form, 'job_timeout'),
     input(form, 'heartbeat'),
-    select(form, 'must_report', ['false', 'true'], words.reports),
+    select(form, 'must_report', ['', 'true', 'false'], words.reports),
     input(form, 'ok_status', { placeholder: '302, 409' }),
     textArea(form, 'expect', Lines),
-  ]));
+  ])));
 
 /** @param {Form} form @param {Values} saved */
 export function drawFailure(form, saved) {
   const answer = answerIn(form.values);
-  const hasChoice = answersFor(form.values).length > 1;
-  const isOnce = form.values.kind === 'once';
+  const retryHint = form.values.kind === 'once' ? words.retryOnce : answer === 'each' ? words.retryInOrder : '';
+  const isOptional = answer === 'latest';
   return section(words.failure,
-    hasChoice && drawAnswers(form),
-    !hasChoice && !isOnce && h('p', { class: 'quiet' }, words.givesUp(attemptsIn(form.values))),
-    thatApply(form, [input(form, 'retry_for')]),
+    h('div', { key: 'times', class: 'pair' }, input(form, 'timeout'), input(form, 'retry_for', {}, retryHint)),
+    answersFor(form.values).length > 1 && drawAnswers(form, saved),
     answer !== 'none' && h('div', { key: 'deadline', class: 'pair' },
-      thatApply(form, [input(form, 'done_within', { required: true, placeholder: '5h' })]),
+      thatApply(form, [
+        input(form, 'done_within', { required: !isOptional, placeholder: '5h' }, isOptional ? words.latestWithin : ''),
+      ]),
       answer === 'each' && input(form, 'needs', { placeholder: 'pay/reconcile' })),
     folded(words.attempts, saved, thatApply(form, [
       input(form, 'max_attempts', Whole, answer === 'each' ? words.attemptsInOrder : ''),
@@ -98,27 +98,24 @@ export function drawFailure(form, saved) {
     ])));
 }
 
-/** @param {Values} values */
-const attemptsIn = values => Number(values.max_attempts || Usual.max_attempts);
-
-/** The one question that stands for done_within, only_latest and in_order. @param {Form} form */
-function drawAnswers(form) {
-  const attempts = attemptsIn(form.values);
-  const isFollower = form.values.kind === 'after';
+/** The one question that stands for done_within, only_latest and in_order. @param {Form} form @param {Values} saved */
+function drawAnswers(form, saved) {
+  const hasOneAttempt = applies('max_attempts', form.values) && Number(form.values.max_attempts) === 1;
   const effects = {
-    none: (form.values.alert === 'true' ? words.alerted : '') + (isFollower ? '' : words.unwatched),
-    each: attempts === 1 ? words.waitsForPerson : words.neverGivesUp,
+    none: (form.values.alert === 'true' ? words.alerted : '') + words.unwatched,
+    each: hasOneAttempt ? words.waitsForPerson : words.neverGivesUp,
     unordered: words.staysOutstanding,
     latest: words.isMadeUpFor,
   };
 
-  /** @param {string} answer */
+  /** A deadline that was proposed for another answer does not stay with the stored one. @param {string} answer */
   const choose = answer => {
     form.set('promise', answer);
-    if (answer !== 'none' && !form.values.done_within) form.set('done_within', UsualDeadline);
+    if (['each', 'unordered'].includes(answer) && !form.values.done_within) form.set('done_within', UsualDeadline);
+    if (answer === 'latest' && saved.promise === answer) form.set('done_within', saved.done_within);
   };
   return h('fieldset', { key: 'promise', class: 'answers' },
-    h('legend', {}, words.ifAllFail(attempts)),
+    h('legend', {}, words.ifAllFail),
     answersFor(form.values).map(answer => h('label', { key: answer },
       h('input', {
         type: 'radio', name: 'promise', checked: answer === answerIn(form.values), onchange: () => choose(answer),

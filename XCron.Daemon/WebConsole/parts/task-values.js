@@ -53,8 +53,8 @@ export function formValuesOf(task, isEdited) {
 /** @param {Partial<Task>} task @returns {Answer} */
 function storedAnswerOf({ in_order, done_within, only_latest }) {
   if (in_order) return 'each';
-  if (!done_within) return 'none';
-  return only_latest ? 'latest' : 'unordered';
+  if (only_latest) return 'latest';
+  return done_within ? 'unordered' : 'none';
 }
 
 /** The zone of the form's times. It is the reader's while the task's is not known. @param {Values} values */
@@ -111,7 +111,11 @@ export function answersFor(values) {
 
   // An order that no longer fits is not dropped silently. It stays in sight, and the API says why it is refused.
   const isInOrder = values.promise === 'each' && applies('in_order', task);
-  return followsSuccess || isInOrder ? ['none', 'each'] : ['none'];
+  const hasLaterRuns = values.kind !== 'manual' || values.promise === 'latest';
+
+  /** @type {Answer[]} */
+  const answers = followsSuccess || isInOrder ? ['none', 'each'] : ['none'];
+  return hasLaterRuns && applies('only_latest', task) ? [...answers, 'latest'] : answers;
 }
 
 /** @param {Values} values @returns {Answer} */
