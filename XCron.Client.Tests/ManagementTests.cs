@@ -112,14 +112,16 @@ internal sealed class ManagementTests
     }
 
     [Test]
-    public async Task The_options_of_0_5_reach_the_server_and_must_report_is_reset()
+    public async Task The_options_of_0_5_reach_the_server_and_must_report_is_kept()
     {
         var past = TimeProvider.System.GetUtcNow() - Hour;
 
         await Client.ScheduleAtAsync("past", past, "/a", options: new() { RunIfPast = true, Expect = "OK" });
-        await Client.ScheduleCronAsync("manual", "@manual", "/a", null, new() { JobTimeout = Hour, MustReport = true });
+        await Client.ScheduleCronAsync("manual", "@manual", "/a", null, new() { JobTimeout = Hour });
         var strict = (await Client.QueryAsync("manual"))!;
-        await Client.ScheduleAsync(XCronTask.Manual("manual", "/a", null, new() { JobTimeout = Hour }));
+        await Client.ScheduleAsync(
+            XCronTask.Manual("manual", "/a", null, new() { JobTimeout = Hour, MustReport = false }));
+        await Client.ScheduleAsync(XCronTask.Manual("manual", "/b", null, new() { JobTimeout = Hour }));
         var late = await UntilAsync(new() { TaskName = "past" }, static run => run.Attempt > 0);
 
         using var _ = Assert.EnterMultipleScope();

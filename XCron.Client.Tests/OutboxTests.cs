@@ -284,7 +284,7 @@ internal sealed class OutboxTests(string kind)
         await connection.OpenAsync();
         await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, null, default);
         await shop.Application.StartAsync();
-        await shop.Client.RunAsync(name);
+        await shop.Client.RunExtraAsync(name);
         await Shop.EventuallyAsync(
             async () => (await _server.GetAsync($"/xcron/listRuns?name={name}")).GetRawText(),
             static runs => runs.Contains("the outbox has a delete of this task"),
@@ -329,6 +329,35 @@ internal sealed class OutboxTests(string kind)
         await UntilRowsAsync("twice/other");
         Assert.That(await shop.Client.QueryAsync("twice/shorter"), Is.Null);
         Assert.That((await shop.Client.QueryAsync("twice/other"))!.Url, Does.EndWith("/c"));
+    }
+
+    [Test]
+    public async Task Long_after_its_task_has_run_a_row_is_a_repeat_and_a_new_delay_is_refused([Values] bool replaces)
+    {
+        var name = $"long-ago/{replaces}";
+        await using var shop = NewShop(set: null);
+        shop.Jobs.MapPost("/a", shop.Receive);
+        var task = XCronTask.After(name, TimeSpan.Zero, "/jobs/a", options: new() { Replace = replaces });
+        await ScheduleAsync(shop, task);
+        await _db.RunAsync("UPDATE xcron_outbox SET created = created - 18000000");
+        await _db.RunAsync("CREATE TABLE sent AS SELECT * FROM xcron_outbox");
+        await shop.Application.StartAsync();
+        await UntilRowsAsync();
+        await shop.RunOfAsync(name, XCronRunStatus.Ok);
+
+        // A relay has died before it could remove the row.
+        await _db.RunAsync("INSERT INTO xcron_outbox SELECT * FROM sent");
+        await _db.RunAsync("DROP TABLE sent");
+        await UntilRowsAsync();
+        if (!replaces)
+        {
+            await ScheduleAsync(shop, task, XCronTask.After($"{name}/next", Hour, "/jobs/a"));
+            await shop.UntilAsync(HealthStatus.Degraded, "xcron has refused 1");
+            await UntilRowsAsync(name);
+        }
+
+        Assert.That((await shop.Client.QueryAsync(name))!.State, Is.EqualTo(XCronTaskState.Completed));
+        Assert.That(shop.Received, Is.EqualTo([name]));
     }
 
     [Test]
@@ -506,13 +535,16 @@ internal sealed class OutboxTests(string kind)
         await checkout.StartAsync(HealthStatus.Healthy, Empty);
 
         await ScheduleAsync(
-            checkout, XCronTask.After("far/1", TimeSpan.Zero, "far/job", options: new() { RetryFor = Hour }));
+            checkout,
+            XCronTask.After("far/1", TimeSpan.Zero, "far/job", options: new() { RetryFor = Hour }),
+            XCronTask.After("far/2", Hour, "far/job"));
         await UntilRowsAsync();
         await worker.RunOfAsync("far/1", XCronRunStatus.Ok);
 
         Assert.That(
             (await worker.Client.QueryAsync("far/1"))!.Json.GetRawText(),
             Does.Contain("must_report").And.Contain("""{"for":3600}"""));
+        Assert.That((await worker.Client.QueryAsync("far/2"))!.Json.GetRawText(), Does.Contain("""{"for":86400}"""));
     }
 
     private static ValueTask<List<string?>> NamesAsync(Shop shop, string prefix) =>

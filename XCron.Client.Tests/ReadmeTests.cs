@@ -34,7 +34,7 @@ internal sealed partial class ReadmeTests
         start.Environment["XCron__Servers"] = server.HttpAddress;
         start.Environment["XCron__CallbackUrl"] = url;
         start.Environment["XCron__SigningSecrets"] = secret;
-        start.Environment["PayWithin"] = "00:00:01";
+        start.Environment["PayWithin"] = "00:00:03";
         using var shop = Process.Start(start)!;
 
         // Read all the time. With a full pipe, a request that prints a line would never end.

@@ -158,11 +158,11 @@ internal sealed class TestingTests : IDisposable
     [Test]
     public async Task A_short_handler_does_not_settle_a_task_that_must_report()
     {
-        var options = new XCronTaskOptions { JobTimeout = Hour, MustReport = true };
+        var options = new XCronTaskOptions { JobTimeout = Hour };
 
         var result = await Caller.CallAsync(_http, XCronTask.Manual("a", "/jobs/cancel", new Order("1", 1), options));
 
-        Assert.That(result.IsOk, Is.False);
+        Assert.That((result.IsOk, result.MayRetry), Is.EqualTo((false, false)));
         Assert.That(result.Message, Does.Contain("must report"));
     }
 

@@ -8,6 +8,7 @@ namespace XCron.Client;
 internal sealed class ForeignJobs(Servers servers, TimeProvider time)
 {
     private const int MaxKept = 1000;
+    private const int DefaultTimeoutSeconds = 30;
 
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(1);
 
@@ -28,9 +29,11 @@ internal sealed class ForeignJobs(Servers servers, TimeProvider time)
         if ((string?)create["callback"]?["url"] is not { } name || XCronTask.IsPathOrUrl(name)
             || !XCronTask.IsName(name) || await FindAsync(name, cancellationToken) is not { } job)
             return;
-        var defaults = Plain.ToCreate(With(XCronTask.Manual(name, name), job));
+        var options = OptionsOf(job, job.Find("retry"));
+        var defaults = Plain.ToCreate(XCronTask.Manual(name, UrlOf(job), body: null, options));
         create["callback"]!.AsObject().Remove("url");
-        if (create["retry"]?["for"] is not null)
+        var own = create["retry"] as JsonObject ?? [];
+        if (!TakesRetries(job, isOneTime: $"{create["type"]}" != "1", own["for"] is not null, own.Count > 0))
             defaults.Remove("retry");
         AddMissing(create, defaults);
     }
@@ -44,8 +47,33 @@ internal sealed class ForeignJobs(Servers servers, TimeProvider time)
         }
     }
 
-    private static XCronTask With(XCronTask task, JsonElement job) =>
-        task.With(job.Find("callback")!.Value.Text("url")!, task.Options.Or(OptionsOf(job)));
+    private static XCronTask With(XCronTask task, JsonElement job)
+    {
+        var own = task.Options;
+        var hasOwnTime = own.RetryFor is not null;
+        var takesRetries = TakesRetries(job, task.Schedule is null, hasOwnTime, hasOwnTime || own.CountsAttempts);
+        return task.With(UrlOf(job), own.Or(OptionsOf(job, takesRetries ? job.Find("retry") : null)));
+    }
+
+    private static string UrlOf(JsonElement job) => job.GetProperty("callback").Text("url")!;
+
+    /// <summary>
+    /// A stored job does not say which of its options somebody has chosen. Retries that look like a default of the
+    /// server or of a job must not replace the longer default of a one-time task.
+    /// </summary>
+    private static bool TakesRetries(JsonElement job, bool isOneTime, bool hasOwnTime, bool hasOwnRetries)
+    {
+        if (hasOwnTime || job.Find("retry") is not { } retry)
+            return false;
+        if (retry.Find("for") is { } seconds)
+            return !hasOwnRetries && seconds.GetDouble() != TimeSpan.SecondsPerHour;
+
+        var counted = (retry.Count("max_attempts"), SecondsOf("min_backoff"), SecondsOf("max_backoff"));
+        var isDefault = counted is (5, 1, 300) or (JobCatalog.MaxAttempts, JobCatalog.MinBackoffSeconds, 300);
+        return !isOneTime || hasOwnRetries || !isDefault;
+
+        double? SecondsOf(string name) => retry.Find(name)?.GetDouble();
+    }
 
     private async Task<JsonElement?> FindAsync(string name, CancellationToken cancellationToken)
     {
@@ -65,26 +93,29 @@ internal sealed class ForeignJobs(Servers servers, TimeProvider time)
         }
     }
 
-    private static XCronTaskOptions OptionsOf(JsonElement job)
+    private static XCronTaskOptions OptionsOf(JsonElement job, JsonElement? retry)
     {
-        var (callback, retry, longJob) = (job.GetProperty("callback"), job.Find("retry"), job.Find("async"));
+        var callback = job.GetProperty("callback");
+        var longJob = job.Find("async");
+        var timeout = DurationOf(callback, "timeout");
         return new XCronTaskOptions
         {
             Method = callback.Text("method") is { } method ? HttpMethod.Parse(method) : null,
             Headers = callback.Find("headers")?.EnumerateObject()
                 .ToDictionary(static header => header.Name, static header => header.Value.ToString()),
-            Timeout = DurationOf(callback, "timeout"),
+            Timeout = timeout?.TotalSeconds == DefaultTimeoutSeconds ? null : timeout,
             Expect = callback.Find("expect") is { ValueKind: JsonValueKind.String } text
                 ? text.GetString()
                 : callback.Find("expect"),
             OkStatus = callback.Find("ok_status")?.EnumerateArray().Select(static one => one.GetInt32()).ToArray(),
             Queue = job.Text("queue"),
+            RetryFor = DurationOf(retry, "for"),
             MaxAttempts = retry?.Find("max_attempts")?.GetInt32(),
             MinBackoff = DurationOf(retry, "min_backoff"),
             MaxBackoff = DurationOf(retry, "max_backoff"),
             JobTimeout = DurationOf(longJob, "timeout"),
             JobHeartbeat = DurationOf(longJob, "heartbeat"),
-            MustReport = longJob?.Is("must_report"),
+            MustReport = longJob?.Is("must_report") == false ? false : null,
         };
     }
 

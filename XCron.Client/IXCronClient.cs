@@ -151,13 +151,25 @@ public interface IXCronClient
 
     /// <summary>
     /// Starts an extra run, or makes up for the run of a past scheduled time. Each time has only one run. Without a
-    /// time, the client does not repeat a call that a server may have received.
+    /// time, the client does not repeat a call that a server may have received. Fails with code 1040 for a one-time
+    /// task that has yet to run, because its work would be done twice.
     /// </summary>
     Task<XCronStarted> RunAsync(
         string name,
         DateTimeOffset? scheduledTime = null,
         string? note = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Like <see cref="RunAsync"/>, but also for a one-time task that has yet to run. That task still runs at its own
+    /// time, with another run id.
+    /// </summary>
+    Task<XCronStarted> RunExtraAsync(
+        string name,
+        DateTimeOffset? scheduledTime = null,
+        string? note = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RunExtraAsync)}.");
 
     /// <summary>
     /// Starts an extra run with its own body: an object is sent as JSON, and a string as text. The run makes up for no

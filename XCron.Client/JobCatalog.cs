@@ -19,11 +19,12 @@ internal sealed record FormerRouteMetadata(string Job);
 /// </summary>
 internal sealed class JobCatalog : IStartupFilter
 {
-    private const int MaxAttempts = 30;
+    public const int MaxAttempts = 30;
+    public const int MinBackoffSeconds = 10;
 
     private static readonly TimeSpan JobTimeout = TimeSpan.FromHours(2);
     private static readonly TimeSpan JobHeartbeat = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(MinBackoffSeconds);
 
     private readonly HashSet<IEndpointRouteBuilder> _routes = [];
 
@@ -38,7 +39,7 @@ internal sealed class JobCatalog : IStartupFilter
     public IReadOnlyList<string> Prefixes => _prefixes;
 
     /// <summary>The task of each job.</summary>
-    public IEnumerable<XCronTask> Tasks => Jobs.Values.Select(static job => job.With(job.Path, Complete(job.Options)));
+    public IEnumerable<XCronTask> Tasks => Jobs.Values.Select(static job => Complete(job));
 
     /// <summary>Before the start, only the outermost builder knows the whole path of an endpoint.</summary>
     private Dictionary<string, XCronTask> Jobs => _started ?? Read(
@@ -86,7 +87,7 @@ internal sealed class JobCatalog : IStartupFilter
             return task;
         var jobs = Jobs;
         if (Find(jobs, task.Path) is { } job)
-            return task.With(job.Path, Complete(task.Options.Or(job.Options)));
+            return Complete(task.With(job.Path, task.Options.Or(job.Options)));
         return jobs.Count == 0 ? task : throw new ArgumentException(
             $"The path of task {task.Name} is '{task.Path}'; must begin with /, be a URL, or be the name of a job: "
             + ApiValues.ListOf(jobs.Keys, ", "),
@@ -112,15 +113,24 @@ internal sealed class JobCatalog : IStartupFilter
         return byJob;
     }
 
-    /// <summary>Adds the defaults of a job. They stay within the limits that its own options set.</summary>
-    private static XCronTaskOptions Complete(XCronTaskOptions own) => own.Or(new XCronTaskOptions
+    /// <summary>
+    /// Adds the defaults of a job. They stay within the limits that its own options set. A periodic job counts its
+    /// attempts, because one attempt can take longer than the hour for which the server would retry it.
+    /// </summary>
+    private static XCronTask Complete(XCronTask task)
     {
-        JobTimeout = JobTimeout,
-        JobHeartbeat = own.JobTimeout < JobHeartbeat ? own.JobTimeout : JobHeartbeat,
-        MustReport = true,
-        MaxAttempts = MaxAttempts,
-        MinBackoff = own.MaxBackoff < MinBackoff ? own.MaxBackoff : MinBackoff,
-    });
+        var own = task.Options;
+        var countsAttempts = own.RetryFor is null && (task.Schedule is not null || own.CountsAttempts);
+        var minBackoff = own.MaxBackoff < MinBackoff ? own.MaxBackoff : MinBackoff;
+        var defaults = new XCronTaskOptions
+        {
+            JobTimeout = JobTimeout,
+            JobHeartbeat = own.JobTimeout < JobHeartbeat ? own.JobTimeout : JobHeartbeat,
+            MaxAttempts = countsAttempts ? MaxAttempts : null,
+            MinBackoff = countsAttempts ? minBackoff : null,
+        };
+        return task.With(task.Path, own.Or(defaults));
+    }
 
     private static XCronTask TaskOf(RouteEndpoint endpoint, JobMetadata job)
     {

@@ -13,8 +13,13 @@ internal sealed class OutboxCreate
 
     private const int MaxTags = 16;
 
+    /// <summary>For so long after its create, the server takes the delay of a finished task for a repeat.</summary>
+    private const long RepeatWithinMs = 600_000;
+
     /// <summary>As a direct call would send it, such as "+20s". Null if the row has none.</summary>
     private readonly string? _delay;
+
+    private readonly long _delayMs;
 
     /// <summary>Throws if the row has no body of a create.</summary>
     public OutboxCreate(OutboxRow row, string? callbackUrl)
@@ -30,6 +35,7 @@ internal sealed class OutboxCreate
             && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds))
         {
             _delay = Format;
+            _delayMs = seconds * 1000;
             Fields["format"] = (((row.CreatedMs + 999) / 1000) + seconds).ToString(CultureInfo.InvariantCulture);
         }
     }
@@ -69,6 +75,8 @@ internal sealed class OutboxCreate
         var taggedDelay = holder.Find("tags")?.Text(DelayTag);
         if (_delay is null || _delay != (taggedDelay ?? holder.Text("format")))
             return null;
+        if (taggedDelay is not null && ComesAfter(holder))
+            return null;
 
         // A task from a direct call has its delay as its format.
         if (taggedDelay is null)
@@ -77,4 +85,12 @@ internal sealed class OutboxCreate
             TagDelay(fields.With("format", _delay));
         return fields.With("format", holder.Text("format"));
     }
+
+    /// <summary>
+    /// Whether the row asks for new work, long after a task of the outbox with its name has run. The server refuses
+    /// such a delay, but it sees only the fixed time.
+    /// </summary>
+    private bool ComesAfter(JsonElement holder) =>
+        holder.Text("state") is "completed" or "failed" && OutboxRow.TimeOf(holder.Text("format")) is { } dueMs
+        && Row.CreatedMs > dueMs && Row.CreatedMs > dueMs - _delayMs + RepeatWithinMs;
 }

@@ -49,6 +49,8 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     {
         var fields = ToUpdate(task);
         RemoveNulls(fields);
+        if (fields["retry"] is JsonObject { Count: 0 })
+            fields.Remove("retry");
         if (task.Options.Paused)
             fields["paused"] = true;
         if (task.Options.Replace)
@@ -75,7 +77,6 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     public JsonObject ToUpdate(XCronTask task)
     {
         var options = task.Options;
-        var isShort = options is { JobTimeout: null, JobHeartbeat: null, MustReport: not true };
         var fields = new JsonObject
         {
             ["type"] = task.Schedule is null ? OneTime : Periodic,
@@ -92,13 +93,9 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
                 ["max_attempts"] = options.MaxAttempts,
                 ["min_backoff"] = options.MinBackoff?.TotalSeconds,
                 ["max_backoff"] = options.MaxBackoff?.TotalSeconds,
-            }.With("for", options.RetryFor?.TotalSeconds),
-            ["async"] = isShort ? null : new JsonObject
-            {
-                ["timeout"] = options.JobTimeout?.TotalSeconds,
-                ["heartbeat"] = options.JobHeartbeat?.TotalSeconds,
-                ["must_report"] = options.MustReport == true ? true : null,
+                ["for"] = options.RetryFor?.TotalSeconds,
             },
+            ["async"] = LongJobOf(task),
             ["timezone"] = options.TimeZone,
             ["deadline"] = options.Deadline?.TotalSeconds,
             ["jitter"] = options.Jitter?.TotalSeconds,
@@ -119,11 +116,35 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
             ["keep_runs"] = options.KeepRuns,
             ["title"] = options.Title,
             ["calendar"] = options.Calendar,
-            ["day_off"] = options.DayOff == default ? null : ApiValues.WordOf(options.DayOff),
+            ["day_off"] = DayOffOf(options) is { } dayOff ? ApiValues.WordOf(dayOff) : null,
             ["working_days"] = ArrayOf(options.WorkingDays),
         };
         return fields.With("set", options.Set);
     }
+
+    private static JsonObject? LongJobOf(XCronTask task)
+    {
+        // A task that still names a job gets its time limits later.
+        var options = task.Options;
+        var hasNoLimits = options is { JobTimeout: null, JobHeartbeat: null };
+        if (hasNoLimits && (options.MustReport is not { } must || (!must && XCronTask.IsPathOrUrl(task.Path))))
+            return null;
+
+        var fields = new JsonObject
+        {
+            ["timeout"] = options.JobTimeout?.TotalSeconds,
+            ["heartbeat"] = options.JobHeartbeat?.TotalSeconds,
+        };
+
+        // As in an apply, a task keeps its must_report, unless it gets an option that excludes it.
+        if (options is not { MustReport: null, Expect: null, OkStatus: null })
+            fields["must_report"] = options.MustReport;
+        return fields;
+    }
+
+    /// <summary>Without a calendar, skip means nothing, and the server would refuse it.</summary>
+    private static XCronDayOff? DayOffOf(XCronTaskOptions options) =>
+        options is { Calendar: null, DayOff: XCronDayOff.Skip } ? null : options.ChosenDayOff;
 
     private JsonObject CallbackOf(XCronTask task) => new()
     {

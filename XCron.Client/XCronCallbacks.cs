@@ -90,7 +90,8 @@ public static class XCronCallbacks
     /// <param name="name">The name of its task, with 1 to 128 characters of <c>A-Za-z0-9._:/-</c>.</param>
     /// <param name="schedule">A cron expression, or <c>@after NAME</c>. Null: it runs only when it is started.</param>
     /// <param name="options">The defaults differ from the server's: <c>JobTimeout</c> is 2 hours, <c>JobHeartbeat</c>
-    /// 1 minute, <c>MustReport</c> true, <c>MaxAttempts</c> 30 and <c>MinBackoff</c> 10 seconds.</param>
+    /// 1 minute, <c>MaxAttempts</c> 30 and <c>MinBackoff</c> 10 seconds. A one-time task that names the job gets the
+    /// last two only if you set the attempts or a backoff.</param>
     public static TBuilder AsJob<TBuilder>(
         this TBuilder builder, string name, string? schedule = null, XCronTaskOptions? options = null)
         where TBuilder : IEndpointConventionBuilder
@@ -100,13 +101,6 @@ public static class XCronCallbacks
             throw new ArgumentException(
                 $"The name of a job is '{name}'; must be 1 to 128 of A-Za-z0-9._:/-, and not a path or a URL.",
                 nameof(name));
-        }
-
-        if (options?.RetryFor is not null)
-        {
-            throw new ArgumentException(
-                $"Job {name} has RetryFor, which only one-time tasks can have; set it where you schedule them.",
-                nameof(options));
         }
 
         var job = new JobMetadata(name, schedule ?? XCronTask.ManualSchedule, options ?? new XCronTaskOptions());

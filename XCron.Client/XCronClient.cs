@@ -155,16 +155,20 @@ public sealed class XCronClient : IXCronClient
     }
 
     /// <inheritdoc/>
-    public async Task<XCronStarted> RunAsync(
+    public Task<XCronStarted> RunAsync(
         string name,
         DateTimeOffset? scheduledTime = null,
         string? note = null,
-        CancellationToken cancellationToken = default)
-    {
-        var request = Named(name).With("scheduled_time", ApiValues.TextOf(scheduledTime));
-        return XCronStarted.Read(
-            await PostAsync("runTask", request, note, isRepeatable: scheduledTime is not null, cancellationToken));
-    }
+        CancellationToken cancellationToken = default) =>
+        StartRunAsync(Named(name), scheduledTime, note, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<XCronStarted> RunExtraAsync(
+        string name,
+        DateTimeOffset? scheduledTime = null,
+        string? note = null,
+        CancellationToken cancellationToken = default) =>
+        StartRunAsync(Named(name).With("extra", true), scheduledTime, note, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<XCronStarted> RunWithBodyAsync(
@@ -268,6 +272,14 @@ public sealed class XCronClient : IXCronClient
         DeleteAsync("deleteCalendar", name, cancellationToken);
 
     private static JsonObject Named(string name) => new() { ["name"] = name };
+
+    private async Task<XCronStarted> StartRunAsync(
+        JsonObject request, DateTimeOffset? scheduledTime, string? note, CancellationToken cancellationToken)
+    {
+        request = request.With("scheduled_time", ApiValues.TextOf(scheduledTime));
+        return XCronStarted.Read(
+            await PostAsync("runTask", request, note, isRepeatable: scheduledTime is not null, cancellationToken));
+    }
 
     private async Task<XCronDismissed> DismissRunAsync(
         JsonObject request, string field, DateTimeOffset time, string? note, CancellationToken cancellationToken) =>

@@ -3,6 +3,8 @@ namespace XCron.Client;
 /// <summary>Options of a task. Those that you do not set have the server's default.</summary>
 public sealed class XCronTaskOptions
 {
+    private readonly TimeSpan? _retryFor;
+
     // It changes only in a fresh copy.
     private XCronTaskOptions? _defaults;
 
@@ -18,20 +20,25 @@ public sealed class XCronTaskOptions
     public bool Replace { get; init; }
 
     /// <summary>
-    /// How long an attempt can take, including the connection: 0.1 to 1800 seconds. The default is 30.
+    /// How long an attempt can take, including the connection: 0.1 to 1800 seconds. The default is 30. For a periodic
+    /// task that is due hourly or more rarely, is no long job and has no queue, it is 10 minutes.
     /// </summary>
     public TimeSpan? Timeout { get => field ?? _defaults?.Timeout; init; }
 
     /// <summary>
-    /// For one-time tasks: xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It
-    /// chooses the pace itself, and spares a service that is in trouble. It replaces the attempts of a job, and cannot
-    /// be combined with <see cref="MaxAttempts"/> or a backoff.
+    /// xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It chooses the pace itself,
+    /// and spares a service that is in trouble. The default is 24 hours for a one-time task, and 1 hour for a periodic
+    /// one. It replaces the attempts of a job, and cannot be combined with <see cref="MaxAttempts"/> or a backoff.
     /// </summary>
-    public TimeSpan? RetryFor { get; init; }
+    public TimeSpan? RetryFor
+    {
+        get => _retryFor ?? (CountsAttempts ? null : _defaults?.RetryFor);
+        init => _retryFor = value;
+    }
 
     /// <summary>
-    /// The number of attempts, including the first one: 1 to 100. The default is 5. With 1, a run is sent at most once,
-    /// even if a server dies.
+    /// The number of attempts, including the first one, in place of <see cref="RetryFor"/>: 1 to 100. With 1, a run is
+    /// sent at most once, even if a server dies. If you set only a backoff, it is 5, or 30 for a job.
     /// </summary>
     public int? MaxAttempts { get => field ?? RetryDefaults?.MaxAttempts; init; }
 
@@ -92,7 +99,8 @@ public sealed class XCronTaskOptions
 
     /// <summary>
     /// For long jobs: only a report makes a run a success, so the 200 of a login page does not. The handler must be a
-    /// long job, and the task cannot have <see cref="OkStatus"/> or <see cref="Expect"/>.
+    /// long job, and the task cannot have <see cref="OkStatus"/> or <see cref="Expect"/>. Without those, the default
+    /// is true for a new task. A task that exists keeps what it has.
     /// </summary>
     public bool? MustReport { get => field ?? _defaults?.MustReport; init; }
 
@@ -124,8 +132,11 @@ public sealed class XCronTaskOptions
     /// </summary>
     public string? Calendar { get; init; }
 
-    /// <summary>With <see cref="Calendar"/>: what happens to a run that is due on a day off.</summary>
-    public XCronDayOff DayOff { get; init; }
+    /// <summary>
+    /// With <see cref="Calendar"/>: what happens to a run that is due on a day off. By default it is skipped. If some
+    /// month would then have no run, xcron refuses the task until you set this.
+    /// </summary>
+    public XCronDayOff DayOff { get => ChosenDayOff ?? XCronDayOff.Skip; init => ChosenDayOff = value; }
 
     /// <summary>
     /// With <see cref="Calendar"/>: the task runs only on these working days of each month. 1 is the first and -1 the
@@ -139,7 +150,7 @@ public sealed class XCronTaskOptions
     /// </summary>
     public TimeSpan? DoneWithin { get; init; }
 
-    /// <summary>With <see cref="DoneWithin"/>: a success makes up for all earlier times.</summary>
+    /// <summary>For periodic tasks: a success makes up for all earlier times.</summary>
     public bool OnlyLatest { get; init; }
 
     /// <summary>
@@ -186,7 +197,13 @@ public sealed class XCronTaskOptions
     /// <summary>Statuses from 300 to 499 that mean success too. xcron follows no redirect.</summary>
     public IReadOnlyList<int>? OkStatus { get; init; }
 
-    private XCronTaskOptions? RetryDefaults => RetryFor is null ? _defaults : null;
+    /// <summary>Null if <see cref="DayOff"/> was not set.</summary>
+    internal XCronDayOff? ChosenDayOff { get; private init; }
+
+    /// <summary>Whether the retries are limited by a number of attempts, and not by a time.</summary>
+    internal bool CountsAttempts => MaxAttempts is not null || MinBackoff is not null || MaxBackoff is not null;
+
+    private XCronTaskOptions? RetryDefaults => _retryFor is null ? _defaults : null;
 
     /// <summary>Returns a copy that takes what it lacks for its callback and its retries from other options.</summary>
     internal XCronTaskOptions Or(XCronTaskOptions defaults)

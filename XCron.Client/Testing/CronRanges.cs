@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace XCron.Client.Testing;
 
 /// <summary>
-/// Finds the commonest mistakes in a cron line: a wrong number of fields, and a number or a step that its field cannot
-/// have. It refuses nothing that a server accepts. Macros and other dialects pass unchecked.
+/// Finds the commonest mistakes in a cron line: a wrong number of fields, a number or a step that its field cannot
+/// have, and a weekday that Quartz counts differently. It refuses nothing that a server accepts for a new task. Macros
+/// and other dialects pass unchecked.
 /// </summary>
 internal static partial class CronRanges
 {
@@ -24,6 +25,8 @@ internal static partial class CronRanges
         var texts = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         if (texts.Length is < 5 or > 7)
             return $"format has {texts.Length} fields; must have 5, 6 or 7";
+        if (texts is [_, _, _, "?", _, var weekday] && DiffersInQuartz(weekday))
+            return "format has ? and a weekday by number; name the weekday, or write quartz(...) or spring(...)";
         var fields = texts.Zip(Fields[(texts.Length == 5 ? 1 : 0)..]).ToList();
         var longSteps =
             from one in fields.TakeWhile(static one => one.Second.Name != "month")
@@ -39,6 +42,10 @@ internal static partial class CronRanges
             select $"format: {one.Second.Name} field has '{value}'; must be {one.Second.Min} to {one.Second.Max}")
             .Concat(longSteps).FirstOrDefault();
     }
+
+    /// <summary>Quartz counts from 1, which is Sunday. So it has no 0, and 1-7 is every day in both.</summary>
+    private static bool DiffersInQuartz(string weekday) =>
+        weekday != "1-7" && Number().IsMatch(weekday) && Number().Matches(weekday).All(static one => one.Value != "0");
 
     [GeneratedRegex(@"^\s*(CRON_)?TZ=\S+", RegexOptions.IgnoreCase)]
     private static partial Regex Zone();

@@ -8,6 +8,12 @@ internal sealed class FakeTasks(TaskFields fields)
 {
     private const int BadSchedule = 1010;
 
+    /// <summary>The fields that say when a task runs, and what it sends.</summary>
+    private static readonly string[] ScheduleFields =
+        ["format", "timezone", "calendar", "working_days", "max_runs", "start_at", "end_at"];
+
+    private static readonly string[] RequestFields = ["url", "method", "headers", "body", "text"];
+
     private readonly OrderedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
     private long _lastId;
 
@@ -18,6 +24,8 @@ internal sealed class FakeTasks(TaskFields fields)
 
     public XCronStoredTask Get(string name) =>
         Find(name) ?? throw new XCronException($"there is no task {name}", Servers.NotFound, "task_not_found");
+
+    public bool IsOneTime(string name) => _entries.GetValueOrDefault(name) is { Task.Schedule: null };
 
     public XCronStoredTask[] Select(XCronTaskFilter filter) =>
         [.. _entries.Values.Where(entry => entry.Matches(filter)).Select(static entry => entry.ToStored())];
@@ -49,6 +57,7 @@ internal sealed class FakeTasks(TaskFields fields)
     public List<XCronChange> Apply(XCronTaskSet taskSet)
     {
         taskSet = taskSet with { Tasks = [.. taskSet.Tasks.Select(fields.Resolve)] };
+        var formerNames = FindFormerNames(taskSet);
         List<XCronChange> changes = [];
         foreach (var task in taskSet.Tasks)
         {
@@ -68,7 +77,7 @@ internal sealed class FakeTasks(TaskFields fields)
 
         var pruned = _entries.Values.Where(entry => taskSet.Prune && entry.Set == taskSet.Name)
             .Select(static entry => entry.Task.Name).Except(taskSet.Tasks.Select(static task => task.Name))
-            .Except(taskSet.Tasks.Select(static task => task.Options.RenamedFrom).OfType<string>()).ToList();
+            .Except(formerNames.Values).ToList();
         changes.AddRange(pruned.Select(static name => new XCronChange("delete", "task", name, [])));
         if (taskSet.DryRun)
             return changes;
@@ -83,7 +92,7 @@ internal sealed class FakeTasks(TaskFields fields)
 
         return changes;
 
-        Entry? FormerOf(XCronTask task) => _entries.GetValueOrDefault(task.Options.RenamedFrom ?? "");
+        Entry? FormerOf(XCronTask task) => _entries.GetValueOrDefault(formerNames.GetValueOrDefault(task.Name, ""));
     }
 
     /// <returns>Whether the task has changed.</returns>
@@ -114,6 +123,38 @@ internal sealed class FakeTasks(TaskFields fields)
 
     private static bool WouldChange(XCronStoredTask task, XCronAction action) =>
         action == XCronAction.Delete || (task.State == XCronTaskState.Paused) == (action == XCronAction.Resume);
+
+    /// <summary>
+    /// The former names by the new ones. A set that loses a task and gains one like it has renamed that task too.
+    /// </summary>
+    private Dictionary<string, string> FindFormerNames(XCronTaskSet taskSet)
+    {
+        Dictionary<string, string> names = [];
+        foreach (var task in taskSet.Tasks.Where(static task => task.Options.RenamedFrom is not null))
+            names[task.Name] = task.Options.RenamedFrom!;
+        var lost = _entries.Values.Where(entry => entry.Set == taskSet.Name && !names.ContainsValue(entry.Task.Name)
+            && taskSet.Tasks.All(task => task.Name != entry.Task.Name)).ToList();
+        var gained = taskSet.Tasks.Where(task =>
+            !_entries.ContainsKey(task.Name) && !_entries.ContainsKey(task.Options.RenamedFrom ?? "")).ToList();
+        foreach (var task in gained)
+        {
+            var alike = lost.FindAll(entry => IsAlike(entry, task));
+            if (alike is [var only] && gained.Count(other => IsAlike(only, other)) == 1)
+                names[task.Name] = only.Task.Name;
+            else if (alike.Count > 0 && !taskSet.Prune && task.Schedule != XCronTask.ManualSchedule)
+                throw new XCronException($"{task.Name} needs RenamedFrom", Servers.Conflict, "rename_unclear");
+        }
+
+        return names;
+    }
+
+    private bool IsAlike(Entry known, XCronTask task)
+    {
+        var given = fields.ToUpdate(task);
+        return ScheduleFields.All(name => JsonNode.DeepEquals(known.Fields[name], given[name]))
+            && RequestFields.All(
+                name => JsonNode.DeepEquals(known.Fields["callback"]![name], given["callback"]![name]));
+    }
 
     private bool IsSame(Entry known, XCronTask task) => JsonNode.DeepEquals(known.Fields, fields.ToUpdate(task));
 

@@ -176,6 +176,14 @@ public sealed class FakeXCronClient : IXCronClient
         DoAsync(new("Run", name, scheduledTime), () => Start(name));
 
     /// <inheritdoc/>
+    public Task<XCronStarted> RunExtraAsync(
+        string name,
+        DateTimeOffset? scheduledTime = null,
+        string? note = null,
+        CancellationToken cancellationToken = default) =>
+        DoAsync(new("RunExtra", name, scheduledTime), () => StartExtra(name));
+
+    /// <inheritdoc/>
     public Task<XCronStarted> RunWithBodyAsync(
         string name, object body, string? note = null, CancellationToken cancellationToken = default)
     {
@@ -272,7 +280,12 @@ public sealed class FakeXCronClient : IXCronClient
         }
         && !(run.ScheduledTime < filter.Since) && !(run.ScheduledTime > filter.Until);
 
-    private XCronStarted Start(string name) => new($"{_tasks.Get(name).Id}-{_calls.Count}", false);
+    /// <summary>The fake runs nothing, so each of its one-time tasks has yet to run.</summary>
+    private XCronStarted Start(string name) => _tasks.IsOneTime(name)
+        ? throw new XCronException($"{name} has yet to run; use RunExtraAsync", Servers.Conflict, "extra_required")
+        : StartExtra(name);
+
+    private XCronStarted StartExtra(string name) => new($"{_tasks.Get(name).Id}-{_calls.Count}", false);
 
     private XCronDismissed Dismiss(string name) => new(0, _tasks.Get(name).Outstanding, []);
 

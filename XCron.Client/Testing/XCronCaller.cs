@@ -53,8 +53,8 @@ public sealed class XCronCaller : IReportTarget
                 return await job.Ended.Task.WaitAsync(cancellationToken) with { RetryAfter = job.Wait };
 
             var status = (int)response.StatusCode;
-            if (task.Options.MustReport == true && !run.IsTest && response.IsSuccessStatusCode)
-                return new(IsOk: false, MayRetry: true, $"HTTP {status}, but the task must report; use AsLongJob");
+            if (MustReport(task.Options) && !run.IsTest && response.IsSuccessStatusCode)
+                return new(IsOk: false, MayRetry: false, $"HTTP {status}, but the task must report; use AsLongJob");
 
             var outcome = JobOutcome.Of(
                 task.Options.OkStatus?.Contains(status) == true ? (int)HttpStatusCode.OK : status,
@@ -86,6 +86,9 @@ public sealed class XCronCaller : IReportTarget
             job.Wait = wait;
         return true;
     }
+
+    private static bool MustReport(XCronTaskOptions options) =>
+        options.MustReport ?? options is { JobTimeout: not null, Expect: null, OkStatus: null };
 
     private static bool HasToken(XCronTask task, XCronTestRun run) =>
         task.Options.JobTimeout is not null && !run.IsTest;

@@ -31,7 +31,7 @@ internal static class Orders
         };
         var task = XCronTask.At(
             $"order/{order.Id}/cancel", DateTimeOffset.FromUnixTimeSeconds(order.Expires), "order/cancel",
-            new Expiry(order.Id, order.Expires), new() { RetryFor = TimeSpan.FromDays(1) });
+            new Expiry(order.Id, order.Expires));
 
         // With EnableRetryOnFailure, EF Core repeats the transaction if the connection breaks. So it must not take the
         // order and its lines for saved before the commit. If the commit gets no answer, it looks for the order.

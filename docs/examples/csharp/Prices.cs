@@ -48,7 +48,7 @@ internal sealed class Prices(Database db)
             return XCronTask.At(
                 $"price/{item}/{time.ToUnixTimeSeconds()}", time, "price/change",
                 new Price(item, change.Value, until?.ToUnixTimeSeconds() ?? 0),
-                new() { Replace = true, Deadline = until - time, RetryFor = TimeSpan.FromDays(1) });
+                new() { Replace = true, Deadline = until - time });
         }));
         var errors = results.Where(one => one.Error is not null).Select(one => $"{one.Name}: {one.Error!.Message}\n")
             .ToList();

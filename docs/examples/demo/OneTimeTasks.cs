@@ -11,8 +11,7 @@ internal sealed class OneTimeTasks(DemoApi api, ShopServices services)
     public const int FailsEvery = 10;
 
     private const string Tag = "demo";
-    private const string KeepsTrying = """{"for":"24h"}""";
-    private const string GivesUp = """{"max_attempts":2}""";
+    private const string GivesUp = """ "retry":{"max_attempts":2}, """;
     private const int FirstOrder = 1001;
     private const int Orders = 4000;
     private const int PastOrders = 600;
@@ -29,11 +28,11 @@ internal sealed class OneTimeTasks(DemoApi api, ShopServices services)
         var morning = new DateTimeOffset(now.Date.AddDays(now.Hour < 7 ? 0 : 1).AddHours(8), now.Offset)
             .ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
         var past = Enumerable.Range(FirstOrder + 1, PastOrders)
-            .Select(number => Order(number, 0, number % FailsEvery == 0 ? GivesUp : KeepsTrying));
+            .Select(number => Order(number, 0, number % FailsEvery == 0 ? GivesUp : ""));
         var coming = Enumerable.Range(1, Orders - PastOrders - 1)
             .Select(place => Order(FirstOrder + PastOrders + place, 2 + (place * UnpaidSeconds / Orders)));
         var prices = Enumerable.Range(40_001, Prices)
-            .Select(sku => TaskOf($"price/{sku}/apply", morning, ShopService.Catalog, $"/prices/{sku}", KeepsTrying));
+            .Select(sku => TaskOf($"price/{sku}/apply", morning, ShopService.Catalog, $"/prices/{sku}", retry: ""));
 
         await CreateAsync(past.Prepend(Order(FirstOrder, UnpaidSeconds)));
         await api.PostAsync("deleteTask", $$"""{"name":"order/{{FirstOrder}}/cancel","note":"paid"}""");
@@ -62,11 +61,11 @@ internal sealed class OneTimeTasks(DemoApi api, ShopServices services)
             await api.PostAsync("createTasks", $$"""{"tasks":[{{string.Join(',', batch)}}]}""");
     }
 
-    private string Order(int number, int seconds, string retry = KeepsTrying) =>
+    private string Order(int number, int seconds, string retry = "") =>
         TaskOf($"order/{number}/cancel", $"+{seconds}s", ShopService.Orders, $"/cancel/{number}", retry);
 
     private string TaskOf(string name, string format, ShopService service, string path, string retry) => $$"""
-        {"type":2,"format":"{{format}}","name":"{{name}}","tags":{"{{Tag}}":"shop"},"retry":{{retry}},
+        {"type":2,"format":"{{format}}","name":"{{name}}","tags":{"{{Tag}}":"shop"},{{retry}}
          "callback":{"url":"{{services.UrlOf(service)}}{{path}}"} }
         """;
 }

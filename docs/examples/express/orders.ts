@@ -50,7 +50,7 @@ function isGenuine(request: Request, body: Buffer): boolean {
 /** The name and the fixed time make it safe to send a task twice, also from two instances. */
 async function createTasks(node: string, orders: Order[]): Promise<void> {
   const tasks = orders.map(({ id, expires }) => ({
-    name: `order/${id}/cancel`, type: 2, format: String(expires), if_past: 'run', retry: { for: '24h' },
+    name: `order/${id}/cancel`, type: 2, format: String(expires), if_past: 'run',
     callback: { url: cancelUrl.href, body: { id, expires } },
   }))
   const response = await fetch(`${node}/xcron/createTasks`, {

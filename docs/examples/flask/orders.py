@@ -70,7 +70,7 @@ def create_tasks(node: str, orders: list[Order]) -> None:
     """The name and the fixed time make it safe to send a task twice, also from two instances."""
     tasks = [{
         "name": f"order/{order.id}/cancel", "type": 2, "format": str(order.expires), "if_past": "run",
-        "retry": {"for": "24h"}, "callback": {"url": CANCEL_URL.geturl(), "body": order._asdict()},
+        "callback": {"url": CANCEL_URL.geturl(), "body": order._asdict()},
     } for order in orders]
     call = Request(f"{node}/xcron/createTasks", json.dumps({"tasks": tasks}).encode())
     call.add_header("Content-Type", "application/json")

@@ -1,4 +1,3 @@
-import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
@@ -28,7 +27,7 @@ public class Checkout {
         db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires.getEpochSecond());
         var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel")
             .body(Map.of("id", id, "expires", expires.getEpochSecond()));
-        jobs.scheduleInTransaction(task.retryFor(Duration.ofDays(1)).build());
+        jobs.scheduleInTransaction(task.build());
         return id;
     }
 

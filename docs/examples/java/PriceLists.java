@@ -67,6 +67,6 @@ public class PriceLists {
             price.until = until.getEpochSecond();
             task.deadline(Duration.between(time, until));
         }
-        return task.retryFor(Duration.ofDays(1)).body(price).build();
+        return task.body(price).build();
     }
 }

@@ -6,8 +6,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Finds the commonest mistakes in a cron line for the fake: a wrong number of fields, and a number or a step that
- * its field cannot have. It refuses nothing that a server accepts. Macros and other dialects pass unchecked.
+ * Finds the commonest mistakes in a cron line for the fake: a wrong number of fields, a number or a step that its field
+ * cannot have, and a weekday that Quartz counts differently. It refuses nothing that a server accepts for a new task.
+ * Macros and other dialects pass unchecked.
  */
 final class CronRanges {
     private static final String[] NAMES = {"second", "minute", "hour", "day of month", "month", "day of week", "year"};
@@ -30,10 +31,19 @@ final class CronRanges {
                 .filter(Optional::isPresent).map(Optional::get).findFirst();
     }
 
+    /** Quartz counts from 1, which is Sunday. So it has no 0, and 1-7 is every day in both. */
+    private static boolean differsInQuartz(String weekday) {
+        return !"1-7".equals(weekday) && NUMBER.matcher(weekday).find() && !weekday.matches("(.*,|.*\\d-)?0.*");
+    }
+
     private static Optional<String> faultOf(String line) {
         String[] texts = line.trim().split("(?U)\\s+");
         if (texts.length < 5 || texts.length > NAMES.length) {
             return Optional.of("format has " + texts.length + " fields; must have 5, 6 or 7");
+        }
+        if (texts.length == 6 && "?".equals(texts[DAY_OF_MONTH]) && differsInQuartz(texts[5])) {
+            return Optional.of(
+                "format has ? and a weekday by number; name the weekday, or write quartz(...) or spring(...)");
         }
         int field = texts.length == 5 ? 1 : 0;
         for (String text : texts) {

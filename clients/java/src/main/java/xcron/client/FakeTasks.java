@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -18,6 +19,11 @@ import java.util.stream.Stream;
 
 /** The tasks of a {@link FakeXCronClient}, with the server's rules for names and sets. */
 final class FakeTasks {
+    /** The fields that say when a task runs, and what it sends. */
+    private static final List<String> TELLING_FIELDS = Arrays.asList(
+        "/format", "/timezone", "/calendar", "/working_days", "/max_runs", "/start_at", "/end_at", "/callback/url",
+        "/callback/method", "/callback/headers", "/callback/body", "/callback/text");
+
     private final ObjectMapper mapper;
     private final Map<String, Entry> entries = new LinkedHashMap<>();
     private long lastId;
@@ -64,17 +70,18 @@ final class FakeTasks {
 
     /** The result has the changes of tasks, without their fields. */
     XCronApplied apply(XCronTaskSet set) {
+        Map<String, String> formerNames = findFormerNames(set);
         ObjectNode result = ApiValues.object();
         BiConsumer<String, String> change = (action, name) ->
             result.withArray("changes").addObject().put("action", action).put("kind", "task").put("name", name);
         List<String> pruned = entries.keySet().stream()
             .filter(name -> set.prune && set.name.equals(entries.get(name).set)).collect(Collectors.toList());
         for (XCronTask task : set.tasks) {
-            Entry known = entries.getOrDefault(task.getName(), entries.get(formerNameOf(task)));
+            Entry known = entries.getOrDefault(task.getName(), entries.get(formerNames.get(task.getName())));
             if (findFault(task).isPresent()) {
                 throw findFault(task).get();
             }
-            if (entries.containsKey(task.getName()) && entries.containsKey(formerNameOf(task))) {
+            if (entries.containsKey(task.getName()) && entries.containsKey(formerNames.get(task.getName()))) {
                 throw new XCronException(task + " and its former name exist", XCronException.CONFLICT, "name_taken");
             }
             if (!task.getSchedule().isPresent()) {
@@ -86,18 +93,44 @@ final class FakeTasks {
             if (known == null || known.set == null || !known.fields.equals(fieldsOf(task))) {
                 change.accept(known == null ? "create" : "update", task.getName());
             }
-            pruned.removeAll(Arrays.asList(task.getName(), formerNameOf(task)));
+            pruned.removeAll(Arrays.asList(task.getName(), formerNames.get(task.getName())));
         }
         pruned.forEach(name -> change.accept("delete", name));
         if (!set.dryRun) {
             pruned.forEach(entries::remove);
             for (XCronTask task : set.tasks) {
-                entries.computeIfAbsent(task.getName(), name -> entries.get(formerNameOf(task)));
-                entries.remove(formerNameOf(task));
+                entries.computeIfAbsent(task.getName(), name -> entries.get(formerNames.get(task.getName())));
+                entries.remove(formerNames.get(task.getName()));
                 put(task, set.name);
             }
         }
         return new XCronApplied(result);
+    }
+
+    /** The former names by the new ones. A set that loses a task and gains one like it has renamed that task too. */
+    private Map<String, String> findFormerNames(XCronTaskSet set) {
+        Map<String, String> names = new HashMap<>();
+        set.tasks.forEach(task -> names.put(task.getName(), formerNameOf(task)));
+        List<Entry> lost = entries.values().stream().filter(entry -> set.name.equals(entry.set)
+            && !names.containsKey(entry.task.getName()) && !names.containsValue(entry.task.getName()))
+            .collect(Collectors.toList());
+        List<XCronTask> gained = set.tasks.stream()
+            .filter(task -> !entries.containsKey(task.getName()) && !entries.containsKey(formerNameOf(task)))
+            .collect(Collectors.toList());
+        for (XCronTask task : gained) {
+            List<Entry> alike = lost.stream().filter(entry -> isAlike(entry, task)).collect(Collectors.toList());
+            if (alike.size() == 1 && gained.stream().filter(other -> isAlike(alike.get(0), other)).count() == 1) {
+                names.put(task.getName(), alike.get(0).task.getName());
+            } else if (!alike.isEmpty() && !set.prune && !task.getSchedule().equals(Optional.of("@manual"))) {
+                throw new XCronException(task + " needs renamedFrom", XCronException.CONFLICT, "rename_unclear");
+            }
+        }
+        return names;
+    }
+
+    private boolean isAlike(Entry known, XCronTask task) {
+        ObjectNode given = fieldsOf(task);
+        return TELLING_FIELDS.stream().allMatch(field -> known.fields.at(field).equals(given.at(field)));
     }
 
     private static String formerNameOf(XCronTask task) {

@@ -146,26 +146,32 @@ public final class FakeXCronClient implements XCronClient {
     @Override
     public synchronized XCronStarted run(String name) {
         record("run", name);
-        return started(tasks.get(name).getId() + "-" + calls.size());
+        return started(idToRun(name) + "-" + calls.size());
     }
 
     @Override
     public synchronized XCronStarted run(String name, Instant scheduledTime) {
         record("run", name, scheduledTime);
-        return started(tasks.get(name).getId() + "-" + scheduledTime.toEpochMilli());
+        return started(idToRun(name) + "-" + scheduledTime.toEpochMilli());
+    }
+
+    @Override
+    public synchronized XCronStarted runExtra(String name, Instant scheduledTime) {
+        record("runExtra", name, scheduledTime);
+        return started(tasks.get(name).getId() + "-" + calls.size());
     }
 
     @Override
     public synchronized XCronStarted runWithBody(String name, Object body) {
         byte[] json = ApiValues.bytesOf(mapper, Objects.requireNonNull(body, "body"));
         record("runWithBody", name, new String(json, StandardCharsets.UTF_8));
-        return started(tasks.get(name).getId() + "-" + calls.size());
+        return started(idToRun(name) + "-" + calls.size());
     }
 
     @Override
     public synchronized XCronStarted runWithText(String name, String text) {
         record("runWithText", name, Objects.requireNonNull(text, "text"));
-        return started(tasks.get(name).getId() + "-" + calls.size());
+        return started(idToRun(name) + "-" + calls.size());
     }
 
     @Override
@@ -277,6 +283,15 @@ public final class FakeXCronClient implements XCronClient {
             && ApiValues.text(filter, "status").map(hasStatus::test).orElse(true)
             && !run.getScheduledTime().isBefore(ApiValues.time(filter, "since").orElse(Instant.MIN))
             && !run.getScheduledTime().isAfter(ApiValues.time(filter, "until").orElse(Instant.MAX));
+    }
+
+    /** The fake runs nothing, so each of its one-time tasks has yet to run. */
+    private String idToRun(String name) {
+        XCronStoredTask task = tasks.get(name);
+        if (task.json.get("type").asInt() == XCronTask.ONE_TIME) {
+            throw new XCronException(name + " has yet to run; use runExtra", XCronException.CONFLICT, "extra_required");
+        }
+        return task.getId();
     }
 
     private XCronDismissed dismissed(String name) {

@@ -12,6 +12,10 @@ final class ForeignJobs {
     /** What a server says about such a path. */
     private static final int BAD_URL = 1003;
 
+    private static final int DEFAULT_TIMEOUT_SECONDS = 30;
+    private static final int DEFAULT_ATTEMPTS = 5;
+    private static final int DEFAULT_MAX_BACKOFF_SECONDS = 300;
+    private static final int DEFAULT_RETRY_FOR_SECONDS = 3600;
     private static final int MAX_KEPT = 1000;
     private static final Duration MAX_AGE = Duration.ofMinutes(1);
 
@@ -33,8 +37,14 @@ final class ForeignJobs {
         if (callback.has("body") || callback.has("text")) {
             ((ObjectNode) job.get("callback")).remove(Arrays.asList("body", "text"));
         }
-        if (create.path("retry").has("for")) {
+        if (!takesRetries(create, job.path("retry"))) {
             job.remove("retry");
+        }
+        if (job.at("/callback/timeout").asDouble() == DEFAULT_TIMEOUT_SECONDS) {
+            ((ObjectNode) job.get("callback")).remove("timeout");
+        }
+        if (job.at("/async/must_report").asBoolean()) {
+            ((ObjectNode) job.get("async")).remove("must_report");
         }
         callback.remove("url");
         for (String part : Arrays.asList("callback", "async", "retry")) {
@@ -43,6 +53,29 @@ final class ForeignJobs {
             }
         }
         return job.setAll(create);
+    }
+
+    /**
+     * A stored job does not say which of its options somebody has chosen. Retries that look like a default of the
+     * server or of a job must not replace the longer default of a one-time task.
+     */
+    private static boolean takesRetries(JsonNode create, JsonNode retry) {
+        JsonNode own = create.path("retry");
+        if (own.has("for")) {
+            return false;
+        }
+        if (retry.has("for")) {
+            return own.size() == 0 && retry.get("for").asDouble() != DEFAULT_RETRY_FOR_SECONDS;
+        }
+        boolean isDefault = counts(retry, DEFAULT_ATTEMPTS, 1)
+            || counts(retry, XCronTask.JOB_ATTEMPTS, XCronTask.JOB_BACKOFF_SECONDS);
+        return create.path("type").asInt() != XCronTask.ONE_TIME || own.size() > 0 || !isDefault;
+    }
+
+    private static boolean counts(JsonNode retry, int attempts, int minBackoffSeconds) {
+        return retry.path("max_attempts").asInt() == attempts
+            && retry.path("min_backoff").asDouble() == minBackoffSeconds
+            && retry.path("max_backoff").asDouble() == DEFAULT_MAX_BACKOFF_SECONDS;
     }
 
     private JsonNode find(String name) {

@@ -110,6 +110,13 @@ final class HttpXCronClient implements XCronClient {
     }
 
     @Override
+    public XCronStarted runExtra(String name, Instant scheduledTime) {
+        ObjectNode request =
+            ApiValues.with(named(name).put("extra", true), "scheduled_time", ApiValues.textOf(scheduledTime));
+        return new XCronStarted(post("runTask", request, scheduledTime != null));
+    }
+
+    @Override
     public XCronStarted runWithBody(String name, Object body) {
         Objects.requireNonNull(body, "body");
         ObjectNode request = ApiValues.putJson(named(name), "body", body, options.mapper);

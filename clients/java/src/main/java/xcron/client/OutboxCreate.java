@@ -13,6 +13,10 @@ final class OutboxCreate {
     private static final String DELAY_TAG = "outbox_delay";
 
     private static final int MAX_TAGS = 16;
+
+    /** For so long after its create, the server takes the delay of a finished task for a repeat. */
+    private static final long REPEAT_WITHIN_MILLIS = 600_000;
+
     private static final Pattern DELAY = Pattern.compile("\\+(\\d{1,12})s");
 
     final OutboxRow row;
@@ -23,6 +27,8 @@ final class OutboxCreate {
 
     /** As a direct call would send it, such as "+20s". Null if the row has none. */
     private final String delay;
+
+    private final long delaySeconds;
 
     /** Throws if the row has no body of a create. */
     OutboxCreate(OutboxRow row, String callbackUrl) throws IOException {
@@ -38,8 +44,9 @@ final class OutboxCreate {
         // With a fixed time, a row that is sent twice finds its own task.
         Matcher seconds = DELAY.matcher(fields.path("format").asText());
         delay = !isPeriodic && seconds.matches() ? seconds.group() : null;
+        delaySeconds = delay == null ? 0 : Long.parseLong(seconds.group(1));
         if (delay != null) {
-            fields.put("format", Long.toString((row.createdMillis + 999) / 1000 + Long.parseLong(seconds.group(1))));
+            fields.put("format", Long.toString((row.createdMillis + 999) / 1000 + delaySeconds));
         }
     }
 
@@ -70,7 +77,7 @@ final class OutboxCreate {
         }
         String format = holder.path("format").asText();
         JsonNode taggedDelay = holder.path("tags").path(DELAY_TAG);
-        if (!taggedDelay.asText(format).equals(delay)) {
+        if (!taggedDelay.asText(format).equals(delay) || !taggedDelay.isMissingNode() && comesAfter(holder)) {
             return Optional.empty();
         }
 
@@ -81,5 +88,15 @@ final class OutboxCreate {
             ((ObjectNode) same.get("tags")).remove(DELAY_TAG);
         }
         return Optional.of(same.put("format", format));
+    }
+
+    /**
+     * Whether the row asks for new work, long after a task of the outbox with its name has run. The server refuses such
+     * a delay, but it sees only the fixed time.
+     */
+    private boolean comesAfter(JsonNode holder) {
+        return holder.path("state").asText().matches("completed|failed")
+            && OutboxRow.timeOf(holder.path("format").asText()).filter(due -> row.createdMillis > due
+                && row.createdMillis > due - delaySeconds * 1000 + REPEAT_WITHIN_MILLIS).isPresent();
     }
 }

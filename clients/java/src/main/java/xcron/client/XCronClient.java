@@ -85,11 +85,24 @@ public interface XCronClient {
      */
     XCronChanged changeMany(Action action, XCronTaskFilter filter, boolean dryRun);
 
-    /** Starts an extra run. The client does not repeat a call that a server may have received. */
+    /**
+     * Starts an extra run. The client does not repeat a call that a server may have received. Fails with code 1040 for
+     * a one-time task that has yet to run, because its work would be done twice.
+     */
     XCronStarted run(String name);
 
     /** Makes up for the run of a past scheduled time. Each time has only one run. */
     XCronStarted run(String name, Instant scheduledTime);
+
+    /**
+     * Like {@link #run(String)}, but also for a one-time task that has yet to run. That task still runs at its own
+     * time, with another run id.
+     *
+     * @param scheduledTime the time that the callback gets, or null for now
+     */
+    default XCronStarted runExtra(String name, Instant scheduledTime) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement runExtra");
+    }
 
     /**
      * Starts an extra run whose attempts send this body instead of the task's. Jackson must write it as a JSON object

@@ -15,9 +15,11 @@ import java.util.regex.Pattern;
 
 /** A task to schedule: its name, its time, its callback and its options. Immutable, if its body is. */
 public final class XCronTask {
+    static final int ONE_TIME = 2;
+    static final int JOB_ATTEMPTS = 30;
+    static final int JOB_BACKOFF_SECONDS = 10;
+
     private static final int PERIODIC = 1;
-    private static final int ONE_TIME = 2;
-    private static final int JOB_ATTEMPTS = 30;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._:/-]{1,128}");
 
     /** What an update resets if the task does not have it. A task stays in its set, and keeps its pause. */
@@ -26,7 +28,7 @@ public final class XCronTask {
         "day_off", "working_days", "done_within", "only_latest", "alert", "queue", "async", "keep_runs", "tags",
         "callback.method", "callback.body", "callback.text", "callback.headers", "callback.timeout", "callback.expect",
         "callback.ok_status", "retry.max_attempts", "retry.min_backoff", "retry.max_backoff", "async.heartbeat",
-        "async.must_report", "in_order", "needs",
+        "retry.for", "in_order", "needs",
     };
 
     private final ObjectNode fields;
@@ -58,12 +60,14 @@ public final class XCronTask {
 
     /** What happens to a run that is due on a day off. */
     public enum DayOff {
-        /** The run is left out. This is the default. */
+        /** The run is left out. */
         SKIP,
         /** The run moves to the same time of the next working day. */
         NEXT,
         /** The run moves to the same time of the previous working day. */
-        PREVIOUS
+        PREVIOUS,
+        /** Not chosen. The run is left out, but xcron refuses a task that would then have no run in some month. */
+        DEFAULT
     }
 
     private XCronTask(Builder builder) {
@@ -75,9 +79,14 @@ public final class XCronTask {
         expect = builder.expect;
         dropNulls(fields);
 
-        // xcron refuses must_report beside expect, so what the user has set wins over the default of a job.
-        if (builder.mustReportIsDefault && (expect != null || fields.path("callback").has("expect"))) {
-            partOf(fields, "async").remove("must_report");
+        if (builder.isJob) {
+            countAttempts();
+        }
+
+        // Without a long job, the option means nothing. A task that names a job gets its time limits later.
+        boolean namesJob = !path.startsWith("/") && !path.contains("://");
+        if (!namesJob && fields.path("async").size() == 1 && !fields.at("/async/must_report").asBoolean(true)) {
+            fields.remove("async");
         }
         if (body != null && fields.path("callback").has("text")) {
             throw new IllegalArgumentException("task " + getName() + " has a body and a text; must have only one");
@@ -198,7 +207,26 @@ public final class XCronTask {
                 part.set(names[names.length - 1], part.get(names[names.length - 1]));
             }
         }
+
+        // As in an apply, a task keeps its must_report, unless it gets an option that excludes it.
+        JsonNode callback = request.get("callback");
+        if (request.get("async").isObject() && (callback.hasNonNull("expect") || callback.hasNonNull("ok_status"))) {
+            partOf(request, "async").set("must_report", request.get("async").get("must_report"));
+        }
         return request;
+    }
+
+    /**
+     * A periodic job counts its attempts, because one attempt can take longer than the hour for which the server would
+     * retry it. A one-time task counts them only if it has attempts or a backoff.
+     */
+    private void countAttempts() {
+        if (fields.path("retry").has("for") || fields.get("type").asInt() == ONE_TIME && !fields.has("retry")) {
+            return;
+        }
+        ObjectNode defaults = ApiValues.object().put("max_attempts", JOB_ATTEMPTS)
+            .put("min_backoff", ApiValues.secondsOf(Duration.ofSeconds(JOB_BACKOFF_SECONDS)));
+        fields.set("retry", defaults.setAll(partOf(fields, "retry")));
     }
 
     /** The IANA names of fixed offsets have the opposite sign. The server refuses offsets with minutes. */
@@ -232,7 +260,7 @@ public final class XCronTask {
         private final Duration delay;
         private Object body;
         private Object expect;
-        private boolean mustReportIsDefault;
+        private boolean isJob;
 
         private Builder(int type, String format, String name, String path, Instant at, Duration delay) {
             fields = ApiValues.object().put("type", type).put("format", format)
@@ -268,7 +296,10 @@ public final class XCronTask {
             return this;
         }
 
-        /** How long an attempt can take, including the connection: 0.1 to 1800 seconds. The default is 30. */
+        /**
+         * How long an attempt can take, including the connection: 0.1 to 1800 seconds. The default is 30. For a
+         * periodic task that is due hourly or more rarely, is no long job and has no queue, it is 10 minutes.
+         */
         public Builder timeout(Duration time) {
             partOf(fields, "callback").put("timeout", ApiValues.secondsOf(time));
             return this;
@@ -338,16 +369,19 @@ public final class XCronTask {
         }
 
         /**
-         * For one-time tasks: xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It
-         * chooses the pace itself, and spares a service that is in trouble. It replaces the attempts and the backoff
-         * that were set before, such as those of a job.
+         * xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It chooses the pace
+         * itself, and spares a service that is in trouble. The default is 24 hours for a one-time task, and 1 hour for
+         * a periodic one. It replaces the attempts and the backoff that were set before, such as those of a job.
          */
         public Builder retryFor(Duration time) {
             (time == null ? partOf(fields, "retry") : fields.putObject("retry")).put("for", ApiValues.secondsOf(time));
             return this;
         }
 
-        /** The number of attempts, including the first one: 1 to 100. The default is 5. */
+        /**
+         * The number of attempts, including the first one, in place of {@link #retryFor}: 1 to 100. If you set only a
+         * backoff, it is 5, or 30 for a job.
+         */
         public Builder maxAttempts(int attempts) {
             partOf(fields, "retry").put("max_attempts", attempts);
             return this;
@@ -441,26 +475,23 @@ public final class XCronTask {
         }
 
         /**
-         * For long jobs: whether only a report makes a run a success. A login page that answers 200 then fails the
-         * attempt. Not with {@link #okStatus} or {@link #expect}.
+         * For long jobs: whether only a report makes a run a success. A login page that answers 200 then fails the run.
+         * Not with {@link #okStatus} or {@link #expect}. Without those, the default is true for a new task. A task
+         * that exists keeps what it has.
          */
         public Builder mustReport(boolean mustReport) {
-            partOf(fields, "async").put("must_report", mustReport ? Boolean.TRUE : null);
-            mustReportIsDefault = false;
+            partOf(fields, "async").put("must_report", mustReport);
             return this;
         }
 
         /**
          * Makes the runs long jobs that outlast a deployment: a {@link #jobTimeout} of 2 hours, a {@link #jobHeartbeat}
-         * of 1 minute, {@link #mustReport}, 30 {@link #maxAttempts}, and a {@link #minBackoff} of 10 seconds. Call it
-         * first, and then set what you want to be different. With {@link #expect}, it leaves out {@link #mustReport}.
+         * of 1 minute, 30 {@link #maxAttempts}, and a {@link #minBackoff} of 10 seconds. A one-time task gets the last
+         * two only if you set the attempts or a backoff. Call it first, and then set what you want to be different.
          */
         public Builder asJob() {
-            jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1)).mustReport(true);
-            mustReportIsDefault = true;
-            return fields.path("retry").hasNonNull("for")
-                ? this
-                : maxAttempts(JOB_ATTEMPTS).minBackoff(Duration.ofSeconds(10));
+            isJob = true;
+            return jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1));
         }
 
         /**
@@ -472,7 +503,7 @@ public final class XCronTask {
             return this;
         }
 
-        /** With {@link #doneWithin}: whether a success makes up for all earlier times. */
+        /** For periodic tasks: whether a success makes up for all earlier times. */
         public Builder onlyLatest(boolean onlyLatest) {
             fields.put("only_latest", onlyLatest ? Boolean.TRUE : null);
             return this;
@@ -516,7 +547,7 @@ public final class XCronTask {
 
         /** With {@link #calendar}: what happens to a run that is due on a day off. */
         public Builder dayOff(DayOff dayOff) {
-            fields.put("day_off", ApiValues.wordOf(dayOff));
+            fields.put("day_off", dayOff == DayOff.DEFAULT ? null : ApiValues.wordOf(dayOff));
             return this;
         }
 

@@ -145,7 +145,7 @@ public class DeclarationTest {
         server = refusingMustReport(new XCronException("not with ok_status", 1000, "invalid_request"));
 
         XCronDeclaration declaration =
-            start(setOf("a").task(XCronTask.manual("b", "/b").asJob().okStatus(302).build()));
+            start(setOf("a").task(XCronTask.manual("b", "/b").asJob().mustReport(true).okStatus(302).build()));
 
         awaitProblem(declaration, "not with ok_status");
         assertEquals(0, fake.getTasks().size());

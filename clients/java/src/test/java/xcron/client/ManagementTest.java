@@ -88,7 +88,7 @@ public class ManagementTest {
         Set<String> reset =
             pathsOf(XCronTask.toUpdate(cron("a").jobTimeout(HOUR).build().toCreate("", ApiValues.JSON)), "");
         reset.addAll(Arrays.asList("if_exists", "if_past", "paused", "renamed_from", "set"));
-        reset.add("retry.for"); // Only one-time tasks have it, and the client replaces those.
+        reset.add("async.must_report"); // A task keeps it, as in an apply.
 
         assertEquals(pathsOf(schema, "/properties"), sent);
         assertEquals(sent, reset);
@@ -109,6 +109,49 @@ public class ManagementTest {
             assertFalse(option + after, after.contains(option));
         }
         assertTrue(after, updated.isReplaced() && after.contains("{\"fee\":100.50}"));
+    }
+
+    @Test
+    public void aOneTimeTaskGetsOnlyTheRetriesThatSomebodyHasChosenForItsJob() {
+        client.schedule(cron("chosen/job").asJob().build());
+        client.schedule(cron("chosen/plain").build());
+        client.schedule(cron("chosen/once").asJob().maxAttempts(1).mustReport(false).build());
+
+        client.schedule(XCronTask.after("chosen/own", HOUR, "/a").asJob().build());
+        for (String job : Arrays.asList("chosen/job", "chosen/plain", "chosen/once")) {
+            client.schedule(XCronTask.after(job + "/1", HOUR, job).build());
+        }
+
+        for (String name : Arrays.asList("chosen/own", "chosen/job/1", "chosen/plain/1")) {
+            assertEquals(name, "{\"for\":86400}", fieldOf(name, "/retry"));
+        }
+        assertEquals("30", fieldOf("chosen/job", "/retry/max_attempts"));
+        assertEquals("1", fieldOf("chosen/once/1", "/retry/max_attempts"));
+        assertEquals("true", fieldOf("chosen/job/1", "/async/must_report"));
+        assertEquals("false", fieldOf("chosen/once/1", "/async/must_report"));
+
+        client.schedule(cron("chosen/once").jobTimeout(HOUR).build());
+        assertEquals("false", fieldOf("chosen/once", "/async/must_report"));
+        assertEquals("{\"for\":3600}", fieldOf("chosen/once", "/retry"));
+    }
+
+    @Test
+    public void theFakeAndTheServerAgreeAboutExtraRunsAndRenames() {
+        for (XCronClient either : Arrays.asList(client, new FakeXCronClient())) {
+            either.schedule(XCronTask.after("waiting", HOUR, "/a").build());
+            assertEquals("extra_required", assertThrows(XCronException.class, () -> either.run("waiting")).getReason());
+            either.runExtra("waiting", null);
+
+            either.apply(XCronTaskSet.named("alike").task(cron("alike/a").build()).build());
+            String id = either.query("alike/a").get().getId();
+            either.apply(XCronTaskSet.named("alike").task(cron("alike/b").build()).build());
+            assertEquals(id, either.query("alike/b").get().getId());
+            assertFalse(either.query("alike/a").isPresent());
+
+            XCronTaskSet two =
+                XCronTaskSet.named("alike").task(cron("alike/c").build()).task(cron("alike/d").build()).build();
+            assertEquals("rename_unclear", assertThrows(XCronException.class, () -> either.apply(two)).getReason());
+        }
     }
 
     @Test
@@ -295,6 +338,10 @@ public class ManagementTest {
 
             assertEquals(Optional.empty(), oldClient.query("old").get().getTitle());
         }
+    }
+
+    private static String fieldOf(String task, String field) {
+        return client.query(task).get().getJson().at(field).toString();
     }
 
     private static XCronTask.Builder cron(String name) {

@@ -201,8 +201,9 @@ public class RunDetailsTest {
         JsonNode options = XCronTask.manual("a", "/a").asJob().maxAttempts(3).mustReport(false).build().getOptions();
 
         assertEquals("{\"max_attempts\":3,\"min_backoff\":10.000}", options.get("retry").toString());
-        assertEquals("{\"timeout\":7200.000,\"heartbeat\":60.000}", options.get("async").toString());
-        assertFalse(TASK.getOptions().at("/async/must_report").isMissingNode());
+        assertEquals(
+            "{\"timeout\":7200.000,\"heartbeat\":60.000,\"must_report\":false}", options.get("async").toString());
+        assertFalse(TASK.getOptions().get("async").has("must_report"));
     }
 
     private static String times(String text, int count) {

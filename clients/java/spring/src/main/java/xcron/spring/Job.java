@@ -122,10 +122,11 @@ final class Job {
         if (options.keepRuns() != 0) {
             builder.keepRuns(options.keepRuns());
         }
+        boolean hasCalendar = settings.resolve(options.calendar()).isPresent();
         return builder.onlyLatest(options.onlyLatest()).inOrder(options.inOrder())
             .needs(needs().toArray(String[]::new))
             .workingDays(options.workingDays().length == 0 ? null : options.workingDays())
-            .dayOff(options.dayOff() == XCronTask.DayOff.SKIP ? null : options.dayOff())
+            .dayOff(options.dayOff() == XCronTask.DayOff.SKIP && !hasCalendar ? null : options.dayOff())
             .overlap(options.overlap() == XCronTask.Overlap.QUEUE ? null : options.overlap())
             .misfire(options.misfire() == XCronTask.Misfire.FIRE_ONCE ? null : options.misfire())
             .build();

@@ -41,7 +41,7 @@ public @interface XCronJob {
     /** xcron sends an alert if a due time has not succeeded this much later. */
     String doneWithin() default "";
 
-    /** With {@link #doneWithin}: whether a success makes up for all earlier times. */
+    /** Whether a success makes up for all earlier times. */
     boolean onlyLatest() default false;
 
     /** Whether every due time runs, oldest first, until it has succeeded. */
@@ -60,7 +60,7 @@ public @interface XCronJob {
     String calendar() default "";
 
     /** With {@link #calendar}: what happens to a run that is due on a day off. */
-    XCronTask.DayOff dayOff() default XCronTask.DayOff.SKIP;
+    XCronTask.DayOff dayOff() default XCronTask.DayOff.DEFAULT;
 
     /** With {@link #calendar}: only these working days of each month. 1 is the first and -1 the last. */
     int[] workingDays() default {};
@@ -74,7 +74,10 @@ public @interface XCronJob {
     /** An attempt fails if the application is silent for this long. The default is 1 minute. */
     String heartbeat() default "";
 
-    /** The number of attempts, including the first one. 0 means the default, which is 30. */
+    /**
+     * The number of attempts, including the first one. 0 means the default, which is 30. A one-time task of the job is
+     * retried for 24 hours instead, unless you set this or a backoff.
+     */
     int attempts() default 0;
 
     /** The wait before the second attempt. It doubles for each further attempt. The default is 10 seconds. */

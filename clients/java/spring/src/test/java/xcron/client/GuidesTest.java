@@ -12,11 +12,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Paths;
-import java.sql.Connection;
-import java.sql.DriverManager;
-import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.OffsetDateTime;
@@ -176,7 +172,7 @@ public class GuidesTest extends PageFixture {
             .sorted(Comparator.comparing(XCronStoredTask::getName).reversed()).collect(Collectors.toList());
         for (XCronStoredTask task : tasks) {
             Instant time = task.getNextRunTime().get().minus(Duration.ofDays(50_000));
-            assertEquals("ok ", ended(task.getName(), xcron.run(task.getName(), time)));
+            assertEquals("ok ", ended(task.getName(), xcron.runExtra(task.getName(), time)));
         }
 
         assertEquals("1990,4900", query("SELECT GROUP_CONCAT(cents) FROM items"));
@@ -307,7 +303,7 @@ public class GuidesTest extends PageFixture {
 
     private void runTaskOf(String order) throws Exception {
         awaitTask(xcron, taskOf(order));
-        assertEquals("ok ", ended(taskOf(order), xcron.run(taskOf(order))));
+        assertEquals("ok ", ended(taskOf(order), xcron.runExtra(taskOf(order), null)));
     }
 
     private Process serveSettlement() throws Exception {
@@ -329,9 +325,10 @@ public class GuidesTest extends PageFixture {
         }
         compile(sources);
         List<String> tables = blocksOf(page, "sql");
-        hasOutbox = "orders".equals(guide);
-        String outbox = hasOutbox ? blocksOf(DOCS + "guides/outbox.md", "sql").get(2) : "";
-        for (String table : (tables.get(0) + outbox).trim().split(";")) {
+        if ("orders".equals(guide)) {
+            createOutbox();
+        }
+        for (String table : tables.get(0).trim().split(";")) {
             query(table);
         }
     }
@@ -354,14 +351,5 @@ public class GuidesTest extends PageFixture {
 
     private String ended(String task, XCronStarted started) throws Exception {
         return ended(xcron, task, started);
-    }
-
-    /** Returns the first value of the result, or null. */
-    private String query(String sql) throws SQLException {
-        try (Connection db = DriverManager.getConnection(databaseUrl());
-            Statement statement = db.createStatement()) {
-            ResultSet rows = statement.execute(sql) ? statement.getResultSet() : null;
-            return rows != null && rows.next() ? rows.getString(1) : null;
-        }
     }
 }

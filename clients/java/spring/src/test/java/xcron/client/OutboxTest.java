@@ -201,6 +201,29 @@ public class OutboxTest {
     }
 
     @Test
+    public void longAfterItsTaskHasRunARowIsARepeatAndANewDelayIsRefused() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        XCronTask.Builder remind = XCronTask.after("remind", Duration.ZERO, "/a").maxAttempts(1);
+        schedule(outbox, remind);
+        db.update("UPDATE xcron_outbox SET created = created - 18000000");
+        db.execute("CREATE TABLE sent AS SELECT * FROM xcron_outbox");
+        outbox.start();
+        awaitRows();
+        Await.until("the end", () -> "failed".equals(xcron.query("remind").get().getJson().path("state").asText()));
+        String id = xcron.query("remind").get().getId();
+
+        // A relay has died before it could remove the row.
+        db.update("INSERT INTO xcron_outbox SELECT * FROM sent");
+        db.execute("DROP TABLE sent");
+        awaitRows();
+        schedule(outbox, remind, task("next"));
+
+        Await.until("the problem", () -> outbox.getProblem().orElse("").contains("refused 1"));
+        awaitRows("remind");
+        assertEquals(id, xcron.query("remind").get().getId());
+    }
+
+    @Test
     public void theRowOfAnInstanceWithoutAUrlIsSentOnlyByItsOwnApplication() throws Exception {
         schedule(new XCronOutbox(nodes.options().build(), database, "shop"), task("own"));
         XCronOutbox other = outboxOf(nodes.options());

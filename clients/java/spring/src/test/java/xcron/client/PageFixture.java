@@ -10,6 +10,11 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Paths;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -54,9 +59,8 @@ public abstract class PageFixture {
     final String port = Integer.toString(Nodes.freePort());
     final String service = "http://127.0.0.1:" + port;
 
-    boolean hasOutbox;
-
     private final List<Process> programs = new ArrayList<>();
+    private boolean hasOutbox;
 
     @After
     public void stop() {
@@ -130,6 +134,23 @@ public abstract class PageFixture {
 
     String databaseUrl() {
         return "jdbc:sqlite:" + folder.getRoot() + "/db?journal_mode=WAL&busy_timeout=60000";
+    }
+
+    /** Returns the first value of the result, or null. */
+    String query(String sql) throws SQLException {
+        try (Connection db = DriverManager.getConnection(databaseUrl());
+            Statement statement = db.createStatement()) {
+            ResultSet rows = statement.execute(sql) ? statement.getResultSet() : null;
+            return rows != null && rows.next() ? rows.getString(1) : null;
+        }
+    }
+
+    /** Creates the table of the guide, and switches the outbox on for the applications that start afterwards. */
+    void createOutbox() throws IOException, SQLException {
+        hasOutbox = true;
+        for (String statement : blocksOf(DOCS + "guides/outbox.md", "sql").get(2).trim().split(";")) {
+            query(statement);
+        }
     }
 
     /** Starts a Spring application of these classes with the properties of the README, and waits until it serves. */

@@ -68,6 +68,7 @@ public class ReadmeTest extends PageFixture {
     public void theApplicationWorksThroughAKilledNodeAndReportsWhenItStops() throws Exception {
         compilePage();
         assertEquals(0, java(Collections.emptyMap(), "org.junit.runner.JUnitCore", "JobsTest").waitFor());
+        createOutbox();
 
         try (Nodes nodes = new Nodes("XCRON_TEST_SERVER", folder.newFolder(), 3)) {
             XCronClient xcron = XCronClient.create(nodes.options().build());
@@ -82,7 +83,7 @@ public class ReadmeTest extends PageFixture {
             nodes.kill(0);
             assertEquals(200, Nodes.statusOf("POST", service + "/orders/1002"));
             awaitTask(xcron, "order/1002/cancel");
-            xcron.run("order/1002/cancel", Instant.now().minusSeconds(1));
+            xcron.runExtra("order/1002/cancel", Instant.now().minusSeconds(1));
             Await.until("the cancellation", () -> output().contains("cancelling 1002"));
             assertTrue(busy.delete());
             assertEquals("ok 1200 orders", ended(xcron, "shop/settle", settlement));

@@ -105,21 +105,23 @@ public class SpringTest {
 
         Map<String, XCronTask> tasks = declared(context).getTasks();
         assertFields("{'type':1,'format':'0 1 * * *','name':'pay/settle','title':'日结','timezone':'Asia/Shanghai',"
-            + "'async':{'timeout':5400,'heartbeat':20,'must_report':true},'queue':'bank','deadline':86400,"
+            + "'async':{'timeout':5400,'heartbeat':20},'queue':'bank','deadline':86400,"
             + "'retry':{'max_attempts':3,'min_backoff':0.5,'max_backoff':60},'calendar':'cn','day_off':'next',"
             + "'working_days':[-1],'done_within':18000,'in_order':true,'needs':['pay/a'],'keep_runs':400,"
             + "'overlap':'skip','misfire':'skip','only_latest':true,'renamed_from':'pay/old'}",
             tasks.get("pay/settle"));
         assertFields("{'type':1,'format':'@manual','name':'pay/a','retry':{'max_attempts':30,'min_backoff':10},"
-            + "'async':{'timeout':7200,'heartbeat':60,'must_report':true}}", tasks.get("pay/a"));
+            + "'async':{'timeout':7200,'heartbeat':60}}", tasks.get("pay/a"));
         assertEquals("{\"fee\": 0.50}", new String(XCronTestCall.of(tasks.get("pay/settle")).getBody(), "UTF-8"));
         assertEquals("bank", context.getBean(XCronClient.class).listQueues().get(0).getQueue().getName());
 
         XCronTask once = context.getBean(XCronJobs.class).after("once", Duration.ZERO, "pay/settle").build();
         assertEquals("/xcron/jobs/pay/settle", once.getPath());
         assertFields("{'type':2,'format':'+0s','name':'once','title':'日结','queue':'bank','deadline':86400,"
-            + "'async':{'timeout':5400,'heartbeat':20,'must_report':true},"
+            + "'async':{'timeout':5400,'heartbeat':20},"
             + "'retry':{'max_attempts':3,'min_backoff':0.5,'max_backoff':60}}", once);
+        assertFields("{'type':2,'format':'+0s','name':'plain','async':{'timeout':7200,'heartbeat':60}}",
+            context.getBean(XCronJobs.class).after("plain", Duration.ZERO, "pay/a").build());
         assertRefused("must be one of [pay/a, pay/settle]",
             () -> context.getBean(XCronJobs.class).after("once", Duration.ZERO, "pay/b"));
     }
