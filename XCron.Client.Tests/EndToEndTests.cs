@@ -161,7 +161,7 @@ internal sealed class EndToEndTests
             "body":{"id":"night","amount":0},"headers":{"X-Shop":"1"},"timeout":1.5,"expect":{"code":0}},
             "name":"settlement","timezone":"Asia/Shanghai","misfire":"fire_all","overlap":"allow","deadline":3600,
             "queue":"pay","retry":{"max_attempts":8,"min_backoff":2,"max_backoff":60},
-            "async":{"timeout":7200,"heartbeat":60},"keep_runs":400,"tags":{"team":"payments"},
+            "async":{"timeout":7200,"heartbeat":60,"must_report":false},"keep_runs":400,"tags":{"team":"payments"},
             """.ReplaceLineEndings("")));
         Assert.That(after, Is.EqualTo(plain.Replace("plain", "settlement")));
     }

@@ -138,7 +138,7 @@ internal sealed class JobTests
     public async Task A_wrong_manual_job_is_refused()
     {
         await using var shop = new Shop(_server, "wrong");
-        shop.Jobs.MapPost("/a", shop.Receive).AsJob("wrong/a", options: new() { OkStatus = [302] });
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("wrong/a", options: new() { OkStatus = [302], MustReport = true });
 
         await shop.StartAsync(HealthStatus.Unhealthy, "ok_status");
     }

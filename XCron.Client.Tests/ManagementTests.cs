@@ -16,7 +16,7 @@ namespace XCron.Client.Tests;
 internal sealed class ManagementTests
 {
     private const string Yearly = "0 0 1 1 *";
-    private const string Quartz = "0 0 9 ? * 1-5";
+    private const string Quartz = "0 0 9 * * 1-5";
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
@@ -174,7 +174,8 @@ internal sealed class ManagementTests
     [Test]
     public async Task An_apply_makes_the_cluster_match_and_names_all_wrong_items()
     {
-        var settle = XCronTask.Cron("set/settle", Yearly, "/a", options: new() { Queue = "set/q", Calendar = "set/c" });
+        var options = new XCronTaskOptions { Queue = "set/q", Calendar = "set/c", DayOff = XCronDayOff.Skip };
+        var settle = XCronTask.Cron("set/settle", Yearly, "/a", options: options);
         var taskSet = new XCronTaskSet
         {
             Name = "set",
@@ -274,6 +275,7 @@ internal sealed class ManagementTests
     public async Task The_times_of_a_pause_become_outstanding_and_are_dismissed()
     {
         var options = new XCronTaskOptions { DoneWithin = TimeSpan.FromSeconds(1) };
+        await Client.ScheduleCronAsync("catches-up", "* * * * * *", "/a", options: new() { Paused = true });
         await Client.ScheduleCronAsync("owes", "* * * * * *", "/a", options: options);
         await Client.PauseAsync("owes", note: "银行维护");
         var owed = await UntilAsync(
@@ -287,7 +289,8 @@ internal sealed class ManagementTests
         using var _ = Assert.EnterMultipleScope();
         Assert.That(owed.OutstandingSince, Is.EqualTo(owed.ScheduledTime + options.DoneWithin));
         Assert.That((one.Dismissed, all.Outstanding, note), Is.EqualTo((1, 0, "银行维护")));
-        Assert.That(resumed.RunsNow, Is.GreaterThan(owed.ScheduledTime));
+        Assert.That(resumed.RunsNow, Is.Null, "all its times are dismissed");
+        Assert.That((await Client.ResumeAsync("catches-up")).RunsNow, Is.GreaterThan(owed.ScheduledTime));
         Assert.That(await Client.ResumeAsync("owes"), Is.EqualTo(new XCronResumed(0, null)));
     }
 

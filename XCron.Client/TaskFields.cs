@@ -49,8 +49,6 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     {
         var fields = ToUpdate(task);
         RemoveNulls(fields);
-        if (fields["retry"] is JsonObject { Count: 0 })
-            fields.Remove("retry");
         if (task.Options.Paused)
             fields["paused"] = true;
         if (task.Options.Replace)
@@ -88,7 +86,7 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
             },
             ["name"] = task.Name,
             ["callback"] = CallbackOf(task),
-            ["retry"] = new JsonObject
+            ["retry"] = options is { RetryFor: null, CountsAttempts: false } ? null : new JsonObject
             {
                 ["max_attempts"] = options.MaxAttempts,
                 ["min_backoff"] = options.MinBackoff?.TotalSeconds,

@@ -27,8 +27,8 @@ public final class XCronTask {
         "title", "timezone", "misfire", "overlap", "deadline", "jitter", "start_at", "end_at", "max_runs", "calendar",
         "day_off", "working_days", "done_within", "only_latest", "alert", "queue", "async", "keep_runs", "tags",
         "callback.method", "callback.body", "callback.text", "callback.headers", "callback.timeout", "callback.expect",
-        "callback.ok_status", "retry.max_attempts", "retry.min_backoff", "retry.max_backoff", "async.heartbeat",
-        "retry.for", "in_order", "needs",
+        "callback.ok_status", "retry", "retry.max_attempts", "retry.min_backoff", "retry.max_backoff", "retry.for",
+        "async.heartbeat", "in_order", "needs",
     };
 
     private final ObjectNode fields;

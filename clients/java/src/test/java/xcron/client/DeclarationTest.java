@@ -170,7 +170,7 @@ public class DeclarationTest {
     }
 
     private static XCronTaskSet.Builder setOf(String task) {
-        return XCronTaskSet.named("shop").task(XCronTask.cron(task, "@daily", "/a").asJob().build());
+        return XCronTaskSet.named("shop").task(XCronTask.cron(task, "@daily", "/" + task).asJob().build());
     }
 
     private static boolean mustReport(XCronTask task) {

@@ -85,8 +85,8 @@ public class ManagementTest {
 
         Set<String> sent = pathsOf(all.build().toCreate("", ApiValues.JSON), "");
         sent.addAll(pathsOf(all.text(null).body("b").retryFor(HOUR).build().toCreate("", ApiValues.JSON), ""));
-        Set<String> reset =
-            pathsOf(XCronTask.toUpdate(cron("a").jobTimeout(HOUR).build().toCreate("", ApiValues.JSON)), "");
+        XCronTask few = cron("a").jobTimeout(HOUR).maxAttempts(1).build();
+        Set<String> reset = pathsOf(XCronTask.toUpdate(few.toCreate("", ApiValues.JSON)), "");
         reset.addAll(Arrays.asList("if_exists", "if_past", "paused", "renamed_from", "set"));
         reset.add("async.must_report"); // A task keeps it, as in an apply.
 
@@ -132,7 +132,11 @@ public class ManagementTest {
 
         client.schedule(cron("chosen/once").jobTimeout(HOUR).build());
         assertEquals("false", fieldOf("chosen/once", "/async/must_report"));
-        assertEquals("{\"for\":3600}", fieldOf("chosen/once", "/retry"));
+        client.schedule(cron("chosen/plain").retryFor(HOUR.plus(HOUR)).build());
+        client.schedule(cron("chosen/plain").build());
+        for (String name : Arrays.asList("chosen/once", "chosen/plain")) {
+            assertEquals(name, "{\"for\":3600}", fieldOf(name, "/retry"));
+        }
     }
 
     @Test
@@ -166,7 +170,7 @@ public class ManagementTest {
         List<String> logged = new CopyOnWriteArrayList<>();
         Servers.LOG.setFilter(line -> logged.add(line.getMessage()));
         try {
-            XCronTask task = XCronTask.cron("quartz", "0 0 9 ? * 1-5", "/a").build();
+            XCronTask task = XCronTask.cron("quartz", "0 0 9 * * 1-5", "/a").build();
             List<String> warnings = client.schedule(task).getWarnings();
 
             assertTrue(warnings.toString(), warnings.get(0).contains("Quartz"));
@@ -296,6 +300,7 @@ public class ManagementTest {
 
     @Test
     public void theTimesOfAPauseBecomeOutstandingAndAreDismissed() throws Exception {
+        client.schedule(XCronTask.cron("catches-up", "* * * * * *", "/a").paused(true).build());
         client.schedule(XCronTask.cron("owes", "* * * * * *", "/a").doneWithin(Duration.ofSeconds(1)).build());
         client.withNote("银行维护").pause("owes");
         Instant owed = await(
@@ -305,7 +310,7 @@ public class ManagementTest {
         assertEquals(1, client.dismiss("owes", owed).getDismissed());
         assertEquals(0, client.dismissUntil("owes", owed.plus(HOUR)).getOutstanding());
         assertEquals("银行维护", client.query("owes").get().getJson().path("pause_note").asText());
-        assertTrue(client.resume("owes").getRunsNow().get().isAfter(owed));
+        assertTrue(client.resume("catches-up").getRunsNow().get().isAfter(owed));
         assertEquals(Optional.empty(), client.resume("owes").getRunsNow());
     }
 
