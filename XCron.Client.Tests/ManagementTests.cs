@@ -16,7 +16,6 @@ namespace XCron.Client.Tests;
 internal sealed class ManagementTests
 {
     private const string Yearly = "0 0 1 1 *";
-    private const string Quartz = "0 0 9 * * 1-5";
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
@@ -137,11 +136,11 @@ internal sealed class ManagementTests
         var job = new XCronTaskOptions { JobTimeout = Hour };
 
         var scheduled = await Client.ScheduleAsync(XCronTask.Cron("warned/a", Yearly, "/a", options: job));
-        await Client.ScheduleCronAsync("warned/b", Quartz, "/a");
+        await Client.ScheduleCronAsync("warned/b", Yearly, "/a", options: job);
 
         Assert.That(scheduled.Warnings.Single(), Does.Contain("heartbeat"));
         Assert.That(_log.Warnings, Has.One.Contains($"warned/a: {scheduled.Warnings[0]}"));
-        Assert.That(_log.Warnings, Has.One.Contains("warned/b").And.Some.Contains("Quartz"));
+        Assert.That(_log.Warnings, Has.One.Contains($"warned/b: {scheduled.Warnings[0]}"));
     }
 
     [Test]

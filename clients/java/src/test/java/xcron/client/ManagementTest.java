@@ -170,11 +170,11 @@ public class ManagementTest {
         List<String> logged = new CopyOnWriteArrayList<>();
         Servers.LOG.setFilter(line -> logged.add(line.getMessage()));
         try {
-            XCronTask task = XCronTask.cron("quartz", "0 0 9 * * 1-5", "/a").build();
+            XCronTask task = cron("warned").jobTimeout(HOUR).build();
             List<String> warnings = client.schedule(task).getWarnings();
 
-            assertTrue(warnings.toString(), warnings.get(0).contains("Quartz"));
-            assertTrue(logged.contains("xcron warns about createTask quartz: " + warnings.get(0)));
+            assertTrue(warnings.toString(), warnings.get(0).contains("heartbeat"));
+            assertTrue(logged.contains("xcron warns about createTask warned: " + warnings.get(0)));
         } finally {
             Servers.LOG.setFilter(null);
         }
