@@ -128,7 +128,7 @@ public interface IXCronClient
     /// as a long job. No code if no server answered in time.</exception>
     Task DeleteAsync(string name, CancellationToken cancellationToken = default);
 
-    /// <summary>Pauses a task. A run that has started continues, including its retries.</summary>
+    /// <summary>Pauses a task. An attempt that has started continues. Retries wait for the resume.</summary>
     Task PauseAsync(string name, string? note = null, CancellationToken cancellationToken = default);
 
     /// <summary>

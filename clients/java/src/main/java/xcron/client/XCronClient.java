@@ -73,7 +73,7 @@ public interface XCronClient {
      */
     void delete(String name);
 
-    /** Pauses a task. A run that has started continues, including its retries. */
+    /** Pauses a task. An attempt that has started continues. Retries wait for the resume. */
     void pause(String name);
 
     /** Ends the pause of a task, if it is paused. Its misfire option decides about the times that it has missed. */

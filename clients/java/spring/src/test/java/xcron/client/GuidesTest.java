@@ -78,7 +78,10 @@ public class GuidesTest extends PageFixture {
         query("DROP TRIGGER slow");
         serveSettlement();
 
+        // A pause holds the retry.
+        xcron.resume("pay/nightly");
         assertEquals("ok 2026-05-31: 300000 cents paid, 300000 booked", ended("pay/reconcile", null));
+        xcron.pause("pay/nightly");
         assertEquals("ok payout for 2026-05-31: 300000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
         Instant month = night.plus(Duration.ofHours(2));
         for (Instant tooSoon : Arrays.asList(night.minus(Duration.ofDays(3)), month.minusSeconds(1))) {
