@@ -1,5 +1,4 @@
 using System.Net;
-using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
 

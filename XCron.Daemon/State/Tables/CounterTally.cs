@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
 

@@ -6,7 +6,6 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 
