@@ -44,10 +44,10 @@ internal sealed class MarkedRequests(string host)
         "createTask" =>
         [
             $$"""{"name":"new",{{Yearly}},"async":{"timeout":60},{{Callback("works")}}}""",
-            $$"""{"name":"new","if_exists":"replace",{{Yearly}},{{Callback("fails")}}}""",
+            $$"""{"name":"new","if_exists":"replace",{{Yearly}},{{OneAttempt}},{{Callback("fails")}}}""",
             $$"""{"name":"doomed",{{Yearly}},{{Callback("works")}}}""",
         ],
-        "createTasks" => [$$"""{"tasks":[{"name":"batch",{{Yearly}},{{Callback("works")}}}]}"""],
+        "createTasks" => [$$"""{"tasks":[{"name":"batch",{{Yearly}},{{OneAttempt}},{{Callback("works")}}}]}"""],
         "updateTask" => [$$"""{"name":"batch",{{Callback("fails").Replace("Bearer", "Token")}}}"""],
         "deleteTask" => ["""{"name":"doomed"}"""],
         "pauseTask" or "resumeTask" => ["""{"name":"new"}"""],
