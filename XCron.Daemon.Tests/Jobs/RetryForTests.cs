@@ -51,6 +51,8 @@ internal sealed class RetryForTests : IDisposable
     [TestCase("""{"for": "30d"}""", """{"for":2592000}""")]
     [TestCase("""{"max_attempts": 2}""", """{"max_attempts":2,"min_backoff":1,"max_backoff":300}""")]
     [TestCase("""{"for": null}""", """{"for":86400}""")]
+    [TestCase(
+        """{"for": null, "max_attempts": null, "min_backoff": null, "max_backoff": null}""", """{"for":86400}""")]
     [TestCase("""{"for": 9, "max_attempts": null}""", """{"for":9}""")]
     [TestCase("""{"for": null, "min_backoff": 2}""", """{"max_attempts":5,"min_backoff":2,"max_backoff":300}""")]
     [TestCase("null", """{"for":86400}""")]

@@ -43,8 +43,10 @@ internal static class RetryOptions
     {
         if (!task.IsUpdate)
             return !AreGiven(in task);
-        var losesRetryFor = task.IsReset(TaskFields.RetryFor) && !task.IsSet(TaskFields.MaxAttempts);
-        return losesRetryFor || task.IsReset(TaskFields.Retry);
+        var keepsCount = false;
+        foreach (var field in Counting)
+            keepsCount |= task.IsSet(field) && !task.IsReset(field);
+        return task.IsReset(TaskFields.Retry) || (task.IsReset(TaskFields.RetryFor) && !keepsCount);
     }
 
     private static NumberField? FindCounting(in TaskDraft task)

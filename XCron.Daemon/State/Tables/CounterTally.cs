@@ -17,7 +17,7 @@ internal sealed class CounterTally
     // The tasks whose pause holds all their runs. Snapshots count them as running, but users see them as paused.
     private long _heldByPause;
 
-    // The one-time tasks with an open run that has failed. This follows from the tasks, so it is not in snapshots.
+    // The tasks with an open run that has failed. This follows from the tasks, so it is not in snapshots.
     private long _retrying;
 
     public void CountCreated(TaskRecord record)
