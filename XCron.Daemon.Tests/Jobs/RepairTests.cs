@@ -152,7 +152,9 @@ internal sealed class RepairTests : IDisposable
         await _world.OnJobAsync("updateTask", "\"done_within\": 2");
         if (isImported)
             Assert.That(
-                (await _world.PostAsync("import?paused=false", backup)).Text, Does.Contain("different content"), "of job");
+                (await _world.PostAsync("import?paused=false", backup)).Text,
+                Does.Contain("different content"),
+                "of job");
 
         Assert.That($"{await _world.GetAsync("queryTask?name=next")}", Does.Contain("\"watched\":true"));
         Assert.That(await RepairsAsync(name: "next"), Is.EqualTo("10 retry"));
