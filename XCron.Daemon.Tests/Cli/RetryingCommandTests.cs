@@ -47,7 +47,7 @@ internal sealed class RetryingCommandTests : CommandFixture
         await DoAsync("update", "order/2", "--retry-for", "1h", "--yes");
         await ShowsAsync("for 1h", "get", "order/2");
         await DoAsync("update", "order/2", "--unset", "retry-for", "--yes");
-        await ShowsAsync("max_attempts 5", "get", "order/2");
+        await ShowsAsync("for 1d", "get", "order/2");
 
         Assert.That((await Pipe.RunAsync("update", "order/2", "--retry-for", "31d")).Errors,
             Does.Contain("--retry-for is"));
