@@ -162,12 +162,6 @@ internal sealed class ApplyFileTests
     public void Other_dollar_signs_get_no_warning() => Assert.That(
         Read("a = '${HOST} $${HOST} $5 ?$filter=%E4%BDA%20 query($id) $.a pa$SWORD `code`'").Warnings, Is.Empty);
 
-    [TestCase("off = [2030-01-01]", 1)]
-    [TestCase("off = [2030-01-01]\nthrough = 2030-12-31", 0)]
-    [TestCase("off = []", 0)]
-    public void Dates_of_a_calendar_without_an_end_get_a_warning(string fields, int warnings) =>
-        Assert.That(Read($"[[calendars]]\n{fields}").Warnings, Has.Count.EqualTo(warnings));
-
     [Test]
     public void An_empty_variable_gets_one_warning()
     {

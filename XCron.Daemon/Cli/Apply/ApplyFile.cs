@@ -129,12 +129,6 @@ internal sealed partial class ApplyFile
         return index < 0 || (index > 0 && items[index - 1].Line == items[index].Line) ? null : items[index].Name;
     }
 
-    /// <summary>Whether a calendar lists dates, but has neither through nor holiday_cn to say where they end.</summary>
-    private static bool LacksEnd(FileValue.Table calendar) =>
-        calendar["through"] is not FileValue.Text && calendar["holiday_cn"] is null
-        && (calendar["off"] is FileValue.Array { Items: not [] }
-            || calendar["on"] is FileValue.Array { Items: not [] });
-
     private static int IndexOf(Match item) => int.Parse(item.Groups["index"].Value, CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"(?<= )(?<kind>task|queue|calendar)s\[(?<index>[0-9]{1,9})\]")]
@@ -196,8 +190,6 @@ internal sealed partial class ApplyFile
 
     private void WarnOfCalendar(FileValue.Table calendar)
     {
-        if (LacksEnd(calendar))
-            Warnings.Add(new(calendar.Line, "has no through, so no alert comes when its dates run out", _item));
         foreach (var year in (calendar["holiday_cn"] as FileValue.Array)?.Items ?? [])
         {
             foreach (var warning in IgnoredColumns.WarningsOfYear(year))
