@@ -306,6 +306,24 @@ internal sealed class DefaultsTests
     }
 
     /// <summary>The definition as it is exported, without the set, which only an apply gives.</summary>
+    [Test]
+    public async Task A_stored_task_without_a_calendar_cannot_get_a_skip(
+        [Values("updateTask", "createTask", "apply")] string call)
+    {
+        const string Skip = """ "day_off": "skip" """;
+        using var world = new JobWorld();
+        await world.DoAsync("apply", SetOf(JobWorld.TaskOf("job", Payroll, "")));
+
+        var answer = await world.PostAsync(call, call switch
+        {
+            "updateTask" => $$"""{"name": "job", {{Skip}} }""",
+            "createTask" => JobWorld.TaskOf("job", Payroll, Skip + """, "if_exists": "replace" """),
+            _ => SetOf(JobWorld.TaskOf("job", Payroll, Skip)),
+        });
+
+        Assert.That(answer.Text, Does.Contain("day_off is set, but calendar is not"));
+    }
+
     private static async Task<string> DefinitionAsync(JobWorld world)
     {
         var line = (await world.BackupAsync("export")).Split('\n').Single(static one => one.Contains("\"task\":"));

@@ -119,10 +119,11 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         else if (change.MovesRuns)
             error ??= FindDue(ref task, record, change.HasSameTimes, nowMs);
 
-        // The same interval in other words or in another zone moves no run, but its zone must be checked.
-        var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
-        var hasNewZone = !task.IsSame(TaskFields.Timezone, in before);
-        if (!change.MovesRuns && !task.IsOneShot && (hasNewFormat || hasNewZone))
+        // The same interval in other words or in another zone moves no run, and neither does a written "skip". They
+        // must still be checked.
+        var hasNewWords = !task.IsSame(TaskFields.Format, in before) || !task.IsSame(TaskFields.Timezone, in before)
+            || !task.IsSame(TaskFields.DayOff, in before);
+        if (!change.MovesRuns && !task.IsOneShot && hasNewWords)
             error ??= CheckKeptSchedule(ref task, record);
         return error ?? validator.RefuseIfNew(in task, in before, nowMs);
     }
