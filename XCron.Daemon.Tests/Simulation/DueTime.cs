@@ -52,6 +52,14 @@ internal sealed class DueTime(long ms)
                 if (timeMs <= edit.LatestMs || timeMs > next?.EarliestMs)
                     continue;
 
+                // A day keeps its number of runs. If it has had two, the first two of the new hours get none.
+                var isOnDayOfEdit = timeMs < edit.NextDueMs && DayOf(edit, timeMs) == DayOf(edit, edit.AtMs);
+                if (isOnDayOfEdit
+                    && dueTimes.Count(one => one.TimeMs <= timeMs && DayOf(edit, one.TimeMs) == DayOf(edit, timeMs))
+                    <= times.Values.Count(one =>
+                        one.IsInSchedule && one.Ms <= edit.AtMs && DayOf(edit, one.Ms) == DayOf(edit, timeMs)))
+                    continue;
+
                 // A day that was off comes back if the schedule has neither changed nor had a later time.
                 time.IsInSchedule = true;
                 var since = numbers.Find(number => number >= first);
@@ -70,6 +78,9 @@ internal sealed class DueTime(long ms)
         }
 
         return times;
+
+        static DateTime DayOf(Edit edit, long timeMs) => TimeZoneInfo.ConvertTimeBySystemTimeZoneId(
+            DateTimeOffset.FromUnixTimeMilliseconds(timeMs), edit.Definition.Timezone).Date;
 
         static bool IsIn(long timeMs, long firstMs, long lastMs) => firstMs <= timeMs && timeMs <= lastMs + MarginMs;
     }

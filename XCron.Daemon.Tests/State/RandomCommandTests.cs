@@ -9,7 +9,7 @@ namespace XCron.Daemon.Tests.State;
 /// <summary>The state under random logs: equal logs, equal bytes, whatever happens between.</summary>
 internal sealed class RandomCommandTests
 {
-    private const int CommandCount = 4000;
+    private const int CommandCount = 5000;
 
     [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 4 })]
     [Category("Slow")]
