@@ -135,18 +135,18 @@ internal sealed class IncidentTableTests
     {
         Tell(Ops, upTo: 0);
         Tell(Chat, upTo: 0); // It is down from now on.
-        for (var id = 1; id <= IncidentTable.MaxTasks + 5; id++)
+        for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
             FailOneShot(id);
 
         var more = Alerts.Incidents[^1];
-        Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentTable.MaxTasks + 1));
+        Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentRoom.MaxTasks + 1));
         Assert.That((more.Kind, more.Count, more.Closed), Is.EqualTo((IncidentKind.MoreFailing, 5, 0)));
 
         Tell(Ops, upTo: Alerts.News);
         FailOneShot(5000);
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentTable.MaxTasks + 1));
+            Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentRoom.MaxTasks + 1));
             Assert.That(Alerts.Incidents[^1].Subject, Is.EqualTo(5000));
             Assert.That(Alerts.Incidents.Select(incident => incident.Subject), Has.None.EqualTo(1));
         }
@@ -156,7 +156,7 @@ internal sealed class IncidentTableTests
     public void A_task_that_begins_to_fail_is_news_although_the_table_is_full_of_tasks_that_keep_failing()
     {
         Tell(Ops, upTo: 0);
-        for (var id = 1; id <= IncidentTable.MaxTasks + 1; id++)
+        for (var id = 1; id <= IncidentRoom.MaxTasks + 1; id++)
         {
             _fixture.Create(id);
             RunOnce(id, AttemptOutcome.Failed, 1000);
@@ -181,12 +181,12 @@ internal sealed class IncidentTableTests
         Tell(Ops, upTo: 0);
         _fixture.Create(6000, name: "keeps failing");
         RunOnce(6000, AttemptOutcome.Failed, 1000);
-        for (var id = 1; id <= IncidentTable.MaxTasks + 5; id++)
+        for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
             FailOneShot(id);
         var first = Alerts.News;
         Tell(Ops, upTo: first);
 
-        for (var id = 2001; id <= 2000 + IncidentTable.MaxTasks + 2; id++)
+        for (var id = 2001; id <= 2000 + IncidentRoom.MaxTasks + 2; id++)
             FailOneShot(id);
         _fixture.Create(5000, name: "settlement");
         RunOnce(5000, AttemptOutcome.Failed, 1000);
@@ -219,7 +219,7 @@ internal sealed class IncidentTableTests
     [Test]
     public void Messages_are_remembered_and_addresses_that_are_not_configured_forgotten()
     {
-        for (var i = 1; i <= IncidentTable.MaxMessages + 3; i++)
+        for (var i = 1; i <= AlertDeliveries.MaxMessages + 3; i++)
         {
             _fixture.Apply(TaskCommands.EncodeAlert(
                 new RecordAlert { Address = Ops, SentMs = i, Title = "t", Error = "refused", Configured = { Ops } }));
@@ -231,7 +231,7 @@ internal sealed class IncidentTableTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(Alerts.Messages, Has.Count.EqualTo(IncidentTable.MaxMessages));
+            Assert.That(Alerts.Messages, Has.Count.EqualTo(AlertDeliveries.MaxMessages));
             Assert.That(Alerts.Messages[0].SentMs, Is.EqualTo(4));
             Assert.That(Alerts.Addresses.Select(address => address.Hash), Is.EqualTo(new[] { Ops }));
         }
@@ -241,7 +241,7 @@ internal sealed class IncidentTableTests
     public async Task A_snapshot_holds_all_of_it()
     {
         Tell(Ops, upTo: 0);
-        for (var id = 1; id <= IncidentTable.MaxTasks + 2; id++)
+        for (var id = 1; id <= IncidentRoom.MaxTasks + 2; id++)
             FailOneShot(id);
         Report(IncidentKind.RunsLate, over: false);
         _fixture.Apply(TaskCommands.EncodeAlert(

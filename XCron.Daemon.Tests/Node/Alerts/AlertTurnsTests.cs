@@ -70,7 +70,7 @@ internal sealed class AlertTurnsTests
         Assert.That((_sent.Count, Problems.Any()), Is.EqualTo((2, false)));
         await PassAsync(120);
         Assert.That(Problems, Is.EqualTo(["HTTP 429"]));
-        var restored = new IncidentTable();
+        var restored = new AlertTables();
         restored.Load(_log.Tasks.Alerts);
         Assert.That(restored.Read(), Is.EqualTo(_log.Tasks.Alerts));
 

@@ -164,7 +164,7 @@ internal sealed class DebtAlertTests : IDisposable
     [Test]
     public async Task Tasks_beyond_the_limit_of_incidents_are_counted()
     {
-        const int Tasks = IncidentTable.MaxTasks + 50;
+        const int Tasks = IncidentRoom.MaxTasks + 50;
         foreach (var some in Enumerable.Range(0, Tasks).Chunk(500))
         {
             var tasks = some.Select(static number => JobWorld.TaskOf($"job{number}", "10 * * * * *", Paused));

@@ -384,7 +384,7 @@ internal sealed class NotifierTests
     {
         var node = Node(First, "https://team.test/#prefix=pay/");
         await TurnAsync(node, 1);
-        for (var task = 1; task <= IncidentTable.MaxTasks + 1; task++)
+        for (var task = 1; task <= IncidentRoom.MaxTasks + 1; task++)
             End(task, ok: false);
         await TurnAsync(node, 15);
 

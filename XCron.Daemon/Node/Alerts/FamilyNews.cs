@@ -15,7 +15,7 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
     /// </summary>
     public static Dictionary<Incident, FamilyNews> Of(IEnumerable<Incident> incidents, ITaskReader? tasks)
     {
-        var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentTable.MaxTasks);
+        var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentRoom.MaxTasks);
         foreach (var incident in incidents.Where(static one => one.Kind == IncidentKind.TaskFailing))
         {
             if (tasks?.Find(new TaskId((long)incident.Subject)) is { Definition.Type: TaskType.OneShot } task)
@@ -64,7 +64,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     /// A message with so many incidents is not delayed. Until they are sent, incidents keep their places in the limited
     /// table, and another task that fails must still find a place.
     /// </summary>
-    private const int MaxWaiting = IncidentTable.MaxTasks / 2;
+    private const int MaxWaiting = IncidentRoom.MaxTasks / 2;
 
     // For each news: when it was last sent, how long it now pauses, and how many incidents were sent in all.
     private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Count)> _sent = [];

@@ -72,7 +72,7 @@ internal sealed class Reminders(
             return incident.ToFinding().Kind != FindingKinds.Outage;
 
         var task = tasks.Find(new TaskId((long)incident.Subject));
-        if (task is null || IncidentTable.FailsQuietly(task))
+        if (task is null || TaskIncidents.FailsQuietly(task))
             return false;
         return !task.IsFinished || tasks.Debts.HasDebts(task.Id);
     }

@@ -29,10 +29,10 @@ internal sealed record UnsteadyNews(Incident Incident, Trend Trend, int Runs, in
 internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOptions options, TimeProvider time)
 {
     /// <summary>Beyond this, the patterns that no quiet needs are dropped, and read from the histories again.</summary>
-    private const int MaxPatterns = 4 * IncidentTable.MaxTasks;
+    private const int MaxPatterns = 4 * IncidentRoom.MaxTasks;
 
     /// <summary>Held incidents keep their places in the limited table, where other tasks must find a place.</summary>
-    private const int MaxHeld = IncidentTable.MaxTasks / 2;
+    private const int MaxHeld = IncidentRoom.MaxTasks / 2;
 
     private const long LongestQuietMs = 86_400_000;
 
@@ -134,7 +134,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
     /// </summary>
     private bool MayBeQuiet(TaskRecord task)
     {
-        var isForAddress = team?.Covers(task.Definition.Name) != false && !IncidentTable.FailsQuietly(task);
+        var isForAddress = team?.Covers(task.Definition.Name) != false && !TaskIncidents.FailsQuietly(task);
         var hasStopped = task.IsFinished || (task.Phase == TaskPhase.Paused && !task.IsPausedByPerson);
         var blocksRuns = task.Ordering.WaitsForEarlierTimes || task.Backfill?.StoppedRun is not null;
         return isForAddress && !hasStopped && !blocksRuns && task.OwnBodies?.LatestFailure is null;

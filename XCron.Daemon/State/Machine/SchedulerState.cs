@@ -76,7 +76,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public long TaskBytes => Volatile.Read(ref _taskBytes);
 
-    public AlertState Alerts => _tables.Incidents.Read();
+    public AlertState Alerts => _tables.Alerts.Read();
 
     public DebtTable Debts => _tables.Debts;
 
@@ -212,8 +212,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Import => ImportHandler.Apply(tables, command.Import),
             TaskCommand.KindOneofCase.Replace => ConvertedTasksHandler.Apply(tables, command.Replace),
             TaskCommand.KindOneofCase.Restore => RestoreHandler.Apply(tables, command.Restore),
-            TaskCommand.KindOneofCase.Incident => tables.Incidents.Apply(command.Incident),
-            TaskCommand.KindOneofCase.Alert => tables.Incidents.Apply(command.Alert),
+            TaskCommand.KindOneofCase.Incident => tables.Alerts.Apply(command.Incident),
+            TaskCommand.KindOneofCase.Alert => tables.Alerts.Apply(command.Alert),
             TaskCommand.KindOneofCase.SetQueue => QueueHandlers.Apply(tables, command.SetQueue, index),
             TaskCommand.KindOneofCase.DeleteQueue => QueueHandlers.Apply(tables, command.DeleteQueue),
             TaskCommand.KindOneofCase.SetCalendar => CalendarHandlers.Apply(tables, command.SetCalendar),
@@ -223,7 +223,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Retry => RetryRunHandler.Apply(tables, command.Retry),
             TaskCommand.KindOneofCase.Watch => WatchHandler.Apply(tables, command.Watch),
             TaskCommand.KindOneofCase.Dismiss => DismissHandler.Apply(tables, command.Dismiss),
-            TaskCommand.KindOneofCase.Remind => tables.Incidents.Apply(command.Remind),
+            TaskCommand.KindOneofCase.Remind => tables.Alerts.Apply(command.Remind),
             TaskCommand.KindOneofCase.Raise => tables.Apply(command.Raise),
             TaskCommand.KindOneofCase.Settle => tables.Start.Apply(command.Settle, tables.Changes),
             TaskCommand.KindOneofCase.Backfill => BackfillHandler.Apply(tables, command.Backfill),

@@ -54,8 +54,8 @@ internal sealed class StateInvariants : IStateObserver
         _changed.Clear();
         if (!tables.Needs.IsEmpty && IsTimeToCheck(tables.Tasks.Count))
             CheckNeeds(tables);
-        if (IsTimeToCheck(tables.Incidents.Count))
-            Require(tables.Incidents.IsSound(), "incidents are found by their keys, and end when all were told");
+        if (IsTimeToCheck(tables.Alerts.Incidents.All.Count))
+            Require(tables.Alerts.Incidents.IsSound(), "incidents are found by their keys, and end when all were told");
 
         // The list of entries is immutable, so the same list needs no second check.
         var journal = tables.Journal.Entries;

@@ -82,7 +82,7 @@ internal static class SnapshotLoader
 
     private static void LoadOtherTables(StateTables tables, SnapshotHeader header)
     {
-        tables.Incidents.Load(header.Alerts);
+        tables.Alerts.Load(header.Alerts ?? new AlertState());
         tables.Failures.Load(header);
         tables.Journal.Load(header);
         tables.Start.Load(header);

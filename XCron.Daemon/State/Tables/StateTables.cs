@@ -42,7 +42,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public CounterTally Counters { get; } = new();
 
-    public IncidentTable Incidents { get; } = new();
+    public AlertTables Alerts { get; } = new();
 
     public FailureLog Failures { get; } = new();
 
@@ -345,7 +345,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         foreach (var run in FormerRules.PassedOn(ended.AsSpan(), after, Version))
         {
             var wasFailing = !run.HasOwnBody && before.ScheduledFailure is not null;
-            Incidents.RunEnded(after, run, wasFailing, Version);
+            Alerts.OfTasks.RunEnded(after, run, wasFailing, Version);
             Failures.RunEnded(before, run, Version);
             observers.RunEnded(before, run);
 
@@ -377,7 +377,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             ended = ended.RemoveAll(static run => run.Status is RunStatus.Skipped or RunStatus.Cancelled);
         if (OrderRules.FindFailure(before, after) is { } failure)
         {
-            Incidents.KeepsFailing(after, failure, wasFailing: before.ScheduledFailure is not null, Version);
+            Alerts.OfTasks.KeepsFailing(after, failure, wasFailing: before.ScheduledFailure is not null, Version);
             return;
         }
 
@@ -388,7 +388,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         // own bodies can have another failure left.
         var isHandledByEndedRun = !ended.IsEmpty && !ended[0].IsDismissed && after.OwnBodies is null;
         if (!isHandledByEndedRun)
-            Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
+            Alerts.OfTasks.FailureChanged(before, after, Changes.TimeMs, Version);
     }
 
     private static bool ConcernsFollowers(TaskRecord task, FinishedRun run)
@@ -429,7 +429,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (after.Ledger is null)
             Changes.NoteEndedDebts(before!.Ledger!.CountDebts());
         Debts.TaskChanged(before, after);
-        Incidents.DebtsChanged(before, after);
+        Alerts.OfTasks.DebtsChanged(before, after);
     }
 
     /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>
@@ -477,7 +477,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Sets.Remove(record);
         Debts.TaskChanged(record, null);
         Index(record, null);
-        Incidents.TaskGone(record.Id);
+        Alerts.OfTasks.TaskGone(record.Id);
         ReserveBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);
         Chains.Relink(record, null);

@@ -20,7 +20,7 @@ internal sealed record StateView(SnapshotHeader Header, FrozenTasks Tasks) : IDi
         var tasks = tables.Tasks.Freeze();
         var header = SnapshotFormat.HeaderOf(tables.Owners, tables.Counters.Copy(), tables.Queues, tasks.Count);
         header.Calendars.Add(tables.Calendars.All.Select(static calendar => calendar.Message));
-        header.Alerts = tables.Incidents.Read();
+        header.Alerts = tables.Alerts.Read();
         tables.Failures.WriteTo(header);
         tables.Journal.WriteTo(header);
         tables.Start.WriteTo(header);
