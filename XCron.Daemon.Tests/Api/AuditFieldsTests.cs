@@ -11,8 +11,8 @@ internal sealed class AuditFieldsTests
     /// <summary>They can quote a request or a service. People parse the log, so it keeps all other fields.</summary>
     private static readonly string[] LeftOut =
     [
-        "warnings", "message", "error", "error_text", "answer", "work_detail", "filter", "ApplyChange.before",
-        "ApplyChange.after",
+        "warnings", "message", "parts", "error", "error_text", "answer", "work_detail", "filter",
+        "ApplyChange.before", "ApplyChange.after",
     ];
 
     private static IEnumerable<ApiCall> Audited =>

@@ -11,8 +11,8 @@ internal static class InlinedOpenApi
 {
     private static readonly string[] Shared =
     [
-        "ActionFilter", "ApplyRefusal", "Backfill", "ChangeTasksRefusal", "Finding", "Member", "NextStep", "PastRun",
-        "PreviewRefusal", "Queue", "Refusal", "Run", "Task", "TaskTime", "UpcomingRow",
+        "ActionFilter", "ApplyRefusal", "Backfill", "ChangeTasksRefusal", "Finding", "Member", "MessageParts",
+        "NextStep", "PastRun", "PreviewRefusal", "Queue", "Refusal", "Run", "Task", "TaskTime", "UpcomingRow",
     ];
 
     public static JsonElement Of(JsonElement document)

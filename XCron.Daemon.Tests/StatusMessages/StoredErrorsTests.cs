@@ -44,7 +44,8 @@ internal sealed partial class StoredErrorsTests
     [Test]
     public void Each_entry_recognises_what_it_writes()
     {
-        foreach (var entry in typeof(RunErrors).GetFields().Select(field => field.GetValue(null)).OfType<RunError>())
+        var fields = typeof(RunErrors).GetFields().Concat(typeof(AlertErrors).GetFields());
+        foreach (var entry in fields.Select(field => field.GetValue(null)).OfType<RunError>())
         {
             object[] values = [.. entry.Marks.Select(static (_, index) => 500 + index)];
 

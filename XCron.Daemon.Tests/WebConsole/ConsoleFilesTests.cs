@@ -33,7 +33,8 @@ internal sealed partial class ConsoleFilesTests
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
         ["parts/backfill.js", "texts/backfill.js"],
-        ["parts/problems.js", "parts/explanation.js", "parts/explanation.css", "texts/problems.js"],
+        ["parts/problems.js", "texts/problems.js"],
+        ["pages/alerts.js", "texts/alerts.js"],
         ["parts/family-actions.js", "texts/family-actions.js"],
         [
             "pages/runs.js", "pages/runs.css", "pages/failures.js", "parts/run-views.js", "parts/run-range.js",
@@ -139,7 +140,7 @@ internal sealed partial class ConsoleFilesTests
 
     [Test]
     public async Task Other_pages_import_nothing_that_is_loaded_on_demand(
-        [Values("/", "/tasks", "/tasks/1", "/alerts", "/cluster")] string path)
+        [Values("/", "/tasks", "/tasks/1", "/cluster")] string path)
     {
         var index = BodyOf(await GetAsync(path));
 

@@ -23,7 +23,8 @@ internal sealed partial class FamilyStoryTests() : StoryFixture(HttpStatusCode.I
         await Receiver.WaitForAsync(1 + Orders);
 
         await Tab.GoToAsync("/");
-        await Expect(Find("#problems .name")).ToHaveTextAsync(["pay/nightly", "order/*/cancel"]);
+        await Expect(Find("#problems .name")).ToContainTextAsync(["pay/nightly", "order/*/cancel"]);
+        await Expect(Find("#problems .name")).ToHaveCountAsync(2);
         await Tab.ClickAsync("Show 24 hours");
         await Tab.SeesAsync("Show 15 minutes");
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);

@@ -34,7 +34,7 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
         await tab.GoToAsync("/");
         var retrying = page.Locator("#problems > li", new() { HasText = "sync is retrying" });
         await Expect(retrying.Locator("summary")).ToContainTextAsync("xcron retries on");
-        await Expect(retrying.Locator("summary time")).ToHaveCountAsync(2);
+        await Expect(retrying.Locator("summary")).ToContainTextAsync($"({zone})");
         await Expect(page.Locator("#problems")).Not.ToContainTextAsync(Shanghai);
         await ExpectTimesInAsync(page, zone);
         await tab.ClickAsync("Show 24 hours");
@@ -59,7 +59,7 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
             .ToContainTextAsync($"At 5 minutes past every hour {Shanghai}");
 
         await tab.GoToAsync("/alerts");
-        await page.Locator(".alerts .error time").First.WaitForAsync();
+        await Expect(retrying.Locator("summary")).ToContainTextAsync($"({zone})");
         await ExpectTimesInAsync(page, zone);
 
         foreach (var path in (string[])["/cluster", "/services"])
@@ -85,7 +85,7 @@ internal sealed partial class ListPageStoryTests() : StoryFixture(HttpStatusCode
         await Expect(page.Locator("#problems samp:visible"))
             .ToHaveTextAsync(["the ledger is locked", "the ledger is locked"]);
         await Expect(page.Locator("#problems summary")).ToContainTextAsync([caution, caution]);
-        await Expect(page.Locator("#problems summary time")).ToHaveCountAsync(2);
+        await Expect(page.Locator("#problems summary")).ToContainTextAsync([Berlin, Berlin]);
         await Expect(page.GetByText(stopped)).ToHaveCountAsync(1);
         var legend = (await page.Locator(".legend li").Last.BoundingBoxAsync())!;
         var button = (await page.Locator(".zoom").BoundingBoxAsync())!;

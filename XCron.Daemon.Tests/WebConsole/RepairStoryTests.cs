@@ -55,7 +55,8 @@ internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalS
         await Tab.ConfirmAsync("Dismiss 3 runs?");
         await Tab.SeesAsync("Dismissed 3");
         await Tab.GoToAsync("/");
-        await Expect(Tab.Page.Locator("#problems .name")).ToHaveTextAsync(["order/6"]);
+        await Expect(Tab.Page.Locator("#problems .name")).ToContainTextAsync(["order/6 failed"]);
+        await Expect(Tab.Page.Locator("#problems .name")).ToHaveCountAsync(1);
     }
 
     [Test]

@@ -150,11 +150,4 @@ internal static class Words
         string.Join(separator, parts.Where(part => !string.IsNullOrEmpty(part)));
 
     private static string Percent(double fraction) => $"{(int)Math.Round(fraction * 100)}%";
-
-    /// <summary>A message of the node, whose first line is a title, with the command that it advises.</summary>
-    public static string OnOneLine(string message, string? command)
-    {
-        var lines = message.Split('\n');
-        return Join(" ", [$"{lines[0].TrimEnd('.')}.", .. lines[1..], command is null ? null : $"Next: {command}"]);
-    }
 }

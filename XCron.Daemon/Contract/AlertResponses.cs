@@ -93,6 +93,9 @@ internal sealed record SentAlert
 
     [Description("Why it failed.")]
     public required string? Error { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
 }
 
 /// <summary>The data of testAlert.</summary>

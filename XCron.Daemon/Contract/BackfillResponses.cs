@@ -40,7 +40,7 @@ internal sealed record BackfillStepResponse
 }
 
 [Schema("Backfill")]
-internal sealed record BackfillProgress
+internal sealed record BackfillProgress : IExplained
 {
     [Description("The id of the task at which the backfill begins.")]
     public required string TaskId { get; init; }
@@ -89,6 +89,9 @@ internal sealed record BackfillProgress
 
     [Description("While it is stopped or waits: what happened, and what to do.")]
     public string? Message { get; init; }
+
+    [Description(MessageParts.Description)]
+    public MessageParts? Parts { get; init; }
 
     [Description("With message: what to do.")]
     public NextStep? Next { get; init; }

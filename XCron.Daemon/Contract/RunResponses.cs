@@ -170,7 +170,7 @@ internal sealed record TaskRunResponse : RunResponse
 
 /// <summary>A scheduled time of a task.</summary>
 [Schema("TaskTime")]
-internal sealed record TaskTime
+internal sealed record TaskTime : IExplained
 {
     [Description("The task's id, unless the task is missing or the key does not see it.")]
     public string? TaskId { get; init; }
@@ -262,6 +262,9 @@ internal sealed record TaskTime
 
     [Description("In next_repair and status: what happened, what it blocks and what to do, each on a line.")]
     public string? Message { get; init; }
+
+    [Description(MessageParts.Description)]
+    public MessageParts? Parts { get; init; }
 
     [Description("With message: what to do.")]
     public NextStep? Next { get; init; }

@@ -17,13 +17,16 @@ internal sealed record StatusResponse
 
 /// <summary>A problem or a notice. <see cref="FindingKinds"/> says which fields each kind has.</summary>
 [Schema("Finding")]
-internal sealed record Finding
+internal sealed record Finding : IExplained
 {
     [Description("Such as node_down, or the kind of an incident. Later versions add kinds.")]
     public required string Kind { get; init; }
 
     [Description("Up to three lines: what happened, the details, and what to do. In the language of Accept-Language.")]
     public string? Message { get; init; }
+
+    [Description(MessageParts.Description)]
+    public MessageParts? Parts { get; init; }
 
     [Description("What to do.")]
     public NextStep? Next { get; init; }

@@ -11,12 +11,15 @@ internal static class BackfillMessages
 {
     public static BackfillProgress WithWords(this BackfillProgress backfill, Language language)
     {
-        if (backfill.WaitsFor is { } needed)
-            return backfill with { Message = OfWait(backfill, needed).In(language) };
-        if (backfill.StoppedBy is null)
+        if (backfill is { WaitsFor: null, StoppedBy: null })
             return backfill;
-        var message = Of(backfill);
-        return backfill with { Message = message.In(language), Next = message.NextIn(language) };
+        var message = backfill.WaitsFor is { } needed ? OfWait(backfill, needed) : Of(backfill);
+        return backfill with
+        {
+            Message = message.In(language),
+            Parts = message.PartsIn(language, backfill.Run),
+            Next = message.NextIn(language),
+        };
     }
 
     public static Message Of(BackfillProgress backfill)

@@ -15,6 +15,8 @@ internal static partial class CommandLines
     /// <summary>Returns the name, or the id if the command line, a shell or a chat could misread the name.</summary>
     public static string TargetOf(string? name, string taskId) => PlainName().IsMatch(name ?? "") ? name! : taskId;
 
+    public static string Show(string target) => $"xcron get {target}";
+
     public static string MakeUp(string target, long timeMs, Zone zone) =>
         $"xcron retry {target} --at {Exact(timeMs, zone)}";
 

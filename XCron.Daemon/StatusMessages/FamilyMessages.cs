@@ -5,8 +5,7 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.StatusMessages;
 
 /// <summary>
-/// The words for families: one-time tasks whose names differ only in an id, such as order/*/cancel. The first sentence
-/// of each advice says what happens next, because the console shows only that sentence.
+/// The words for families: one-time tasks whose names differ only in an id, such as order/*/cancel.
 /// </summary>
 internal static class FamilyMessages
 {
@@ -53,11 +52,11 @@ internal static class FamilyMessages
                 : Wording.Sentences(
                     AlertMessages.Latest(latest.Title).WithFullStop(), latest.Body, BacklogMessages.OfMissed(found)),
         };
-        return CommandOf(found, OtherActions.RetryAll) is not { } command ? message : message.Advise(
-            NextActions.Retry,
-            "xcron has stopped retrying. When the service works again, retry all of them.",
-            "xcron 已停止重试。服务恢复后，请重试全部任务。",
-            command);
+        if (CommandOf(found, OtherActions.RetryAll) is not { } command)
+            return message;
+        message = message.Advise(
+            NextActions.Retry, "When the service works again, retry all of them.", "服务恢复后，请重试全部任务。", command);
+        return message with { HasStoppedRetrying = true };
     }
 
     private static string? CommandOf(Finding found, string action) =>
@@ -227,9 +226,9 @@ internal static class FamilyMessages
     private static Message OfExpired(Finding found, Wording names)
     {
         var title = TitleOf(found, "has expired at its deadline", "have expired at their deadline", "错过了最晚开始时间");
-        var body = Wording.Sentences(
-            BacklogMessages.OfMissed(found), found.Run is null ? names : RunMessages.Of(found.Run).Body);
-        return new Message(title, body).Advise(
+        var run = found.Run is null ? null : RunMessages.Of(found.Run);
+        var body = Wording.Sentences(BacklogMessages.OfMissed(found), run?.Body ?? names);
+        return new Message(title, body) { Answer = run?.Answer }.Advise(
             NextActions.Inspect,
             "xcron will not send them. Check what that means for your business.",
             "xcron 不会再发送。请确认对业务的影响。",
@@ -239,11 +238,11 @@ internal static class FamilyMessages
     private static Message OfFailedRetry(Finding found, Wording names)
     {
         var run = found.Run is null ? null : RunMessages.Of(found.Run);
-        return new Message(
-                TitleOf(
-                    found, "was dismissed, and its retry has failed", "were dismissed, and their retries have failed",
-                    "已忽略，之后的重试失败了"),
-                run is null ? names : Wording.Sentences(run.Title.WithFullStop(), run.Body))
+        var title = TitleOf(
+            found, "was dismissed, and its retry has failed", "were dismissed, and their retries have failed",
+            "已忽略，之后的重试失败了");
+        var body = run is null ? names : Wording.Sentences(run.Title.WithFullStop(), run.Body);
+        return new Message(title, body) { Answer = run?.Answer }
             .Advise(
                 NextActions.Inspect,
                 "It stays dismissed, so this is shown only for a day. If the work is needed, retry it again.",

@@ -11,16 +11,26 @@ namespace XCron.Daemon.StatusMessages;
 internal static class FindingMessages
 {
     /// <summary>A finding that another finding causes gets only its title, because the cause says the rest.</summary>
-    public static Finding WithWords(this Finding found, Language language, Zone zone)
+    /// <param name="found">A problem or a notice.</param>
+    /// <param name="language">The reader's.</param>
+    /// <param name="defaultZone">For times that belong to no task.</param>
+    /// <param name="readerZone">The zone for all times, if the reader has named one.</param>
+    public static Finding WithWords(this Finding found, Language language, Zone defaultZone, Zone? readerZone)
     {
-        var message = Of(found, zone);
+        if (readerZone is not null)
+            found = WithRunsIn(readerZone, found);
+        var message = Of(found, readerZone ?? defaultZone);
         var run = found.WaitsFor ?? found.Backfill?.Run ?? found.Run;
+        var parts = message.PartsIn(language, run);
+        if (CautionMessages.IsAllCaution(found))
+            parts = parts with { Caution = message.Explanation.In(language) };
 
         // A finding about waiting times keeps its whole message, which describes the run that they wait for.
         var isShort = found.CausedBy is not null && found.WaitsFor is null;
         return found with
         {
-            Message = isShort ? message.Title.In(language) : message.In(language),
+            Message = isShort ? parts.Title : message.In(language),
+            Parts = isShort ? new() { Title = parts.Title } : parts,
             Next = message.NextIn(language),
             Actions = ActionMessages.Describe(found.Actions ?? run?.Actions ?? ActionsOf(message), run, language),
             Tasks = found.Tasks?.Take(Findings.MaxOfKind),
@@ -34,6 +44,19 @@ internal static class FindingMessages
     public static Message Of(Finding found, Zone zone) => OfNode(found, zone) ?? OfCluster(found, zone)
         ?? OfTasks(found, zone) ?? FamilyMessages.Of(found, NamesOf(found), zone)
         ?? new(Wording.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Wording.None);
+
+    /// <summary>A backfill keeps its own zone, because the dates in its command are those of its chain.</summary>
+    private static Finding WithRunsIn(Zone zone, Finding found)
+    {
+        return found with
+        {
+            Run = InZone(found.Run),
+            WaitsFor = InZone(found.WaitsFor),
+            Backfill = found.Backfill is { } backfill ? backfill with { Run = InZone(backfill.Run) } : null,
+        };
+
+        TaskTime? InZone(TaskTime? run) => run is null ? null : run with { Timezone = zone.Timezone };
+    }
 
     private static NextStep[]? ActionsOf(Message message) =>
         message.Next is { Action: NextActions.ResumeQueue or NextActions.ContinueBackfill } next ? [next] : null;

@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.StatusMessages;
 
@@ -16,8 +17,13 @@ internal static class RunMessages
     public static TaskTime WithWords(this TaskTime run, Language language, string[]? waiters = null)
     {
         var message = Of(run, waiters);
-        var actions = ActionMessages.Describe(run.Actions, run, language);
-        return run with { Message = message.In(language), Next = message.NextIn(language), Actions = actions };
+        return run with
+        {
+            Message = message.In(language),
+            Parts = message.PartsIn(language, run),
+            Next = message.NextIn(language),
+            Actions = ActionMessages.Describe(run.Actions, run, language),
+        };
     }
 
     /// <param name="run">If it has no cause, the message only says that it has not succeeded.</param>
@@ -35,9 +41,14 @@ internal static class RunMessages
             WorkOf(run),
 
             // A chat cuts the end of a long message, so the texts of the service come after the cautions.
-            LastFailureOf(run),
-            AnswerOf(run));
-        return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
+            LastFailureOf(run));
+        return new(TitleOf(run, label ?? LabelOf(run)), body)
+        {
+            Answer = ResponseValue.OrNull(Cut(PageWords.Of(run.Answer ?? ""), MaxAnswerBytes)),
+            HasStoppedRetrying = run is { Next.Action: NextActions.Retry, Cause: RunCauses.Failed, FormerBody: false },
+            Advice = AdviceOf(run, zone),
+            Next = run.Next,
+        };
     }
 
     /// <summary>Null for a pause without an end.</summary>
@@ -49,12 +60,9 @@ internal static class RunMessages
     /// <summary>An error after the word "failed", which the stored error of a long job would repeat.</summary>
     public static string AfterFailed(string error)
     {
-        const string JobFailed = "the job failed";
-        if (error == JobFailed)
+        if (RunErrors.JobFailed.Read(error) is not null)
             return "the job gave no reason";
-        return error.StartsWith($"{JobFailed}: ", StringComparison.Ordinal)
-            ? $"the job reported{error[JobFailed.Length..]}"
-            : error;
+        return RunErrors.JobFailedWith.Read(error) is [var reason] ? $"the job reported: {reason}" : error;
     }
 
     private static bool TitleShowsError(TaskTime run) =>
@@ -67,15 +75,6 @@ internal static class RunMessages
             return null;
         var last = ErrorOf(run.Error, MaxErrorBytes);
         return new($"Its last attempt failed: {last.English}.", $"上一次尝试失败：{last.Chinese}。");
-    }
-
-    private static Wording? AnswerOf(TaskTime run)
-    {
-        var answer = PageWords.Of(run.Answer ?? "");
-        if (answer.Length == 0)
-            return null;
-        var cut = Cut(answer, MaxAnswerBytes);
-        return new($"The service said: \"{cut}\".", $"服务的回应：“{cut}”。");
     }
 
     private static Wording LabelOf(TaskTime run) => run switch
@@ -102,9 +101,9 @@ internal static class RunMessages
             _ => new("is waiting", "等待中"),
         };
         var error = run.Error is null ? Wording.None : ErrorOf(run.Error, MaxErrorBytes);
+        var hasResponded = RunErrors.HttpStatus.Read(run.Error) is not null;
         var from = run.Host is null ? Wording.None
-            : new($" {(run.Error?.StartsWith("HTTP ", StringComparison.Ordinal) == true ? "from" : "at")} {run.Host}",
-                $"（{run.Host}）");
+            : new($" {(hasResponded ? "from" : "at")} {run.Host}", $"（{run.Host}）");
         return run.Error is null || !TitleShowsError(run)
             ? new($"{label.English} {what.English}", $"{label.Chinese} {what.Chinese}")
             : new(
@@ -223,11 +222,8 @@ internal static class RunMessages
             NextActions.Retry when run.Cause != RunCauses.Failed =>
                 new("xcron will not send it. Retry it, or dismiss it.", "xcron 不会再发送，请重试或忽略。"),
             NextActions.Retry when run.Work is "unknown" or "in_doubt" =>
-                new(
-                    "xcron has stopped retrying. Ask the service what it did, and then retry or dismiss the run.",
-                    "xcron 已停止重试。请先向服务核实，再重试或忽略。"),
-            NextActions.Retry =>
-                new("xcron has stopped retrying. Fix the service, and then retry the run.", "xcron 已停止重试。请修复服务，然后重试。"),
+                new("Ask the service what it did, and then retry or dismiss the run.", "请先向服务核实，再重试或忽略。"),
+            NextActions.Retry => new("Fix the service, and then retry the run.", "请修复服务，然后重试。"),
             NextActions.Verify when run.Caution == Cautions.RunIsNearby => new(
                 "The schedule has changed, and a later run may be for the same period. If it is, dismiss this run. If "
                     + "not, retry it.",

@@ -124,7 +124,9 @@ internal static class StoredErrors
     /// match the whole text.
     /// </summary>
     private static readonly RunError[] All =
-        [.. Frozen.Concat(RunErrors.Added).OrderBy(static error => error != RunErrors.RetryAfterCut)];
+    [
+        .. Frozen.Concat(RunErrors.Added).OrderBy(static error => error != RunErrors.RetryAfterCut), .. AlertErrors.All,
+    ];
 
     /// <summary>A stable word without the values, such as timeout or http_500. Null if there is no error.</summary>
     public static string? KindOf(string? error) => string.IsNullOrEmpty(error) ? null : Find(error) switch

@@ -8,7 +8,7 @@ import { drawMenu } from './core/menu.js';
 import { drawNotices } from './core/notices.js';
 import { ownPath, prefix } from './core/paths.js';
 import { start } from './core/router.js';
-import { showInZone, zone } from './core/zones.js';
+import { showInZone } from './core/zones.js';
 import { followKey, SearchKey } from './parts/keys.js';
 import { openSearch } from './parts/search.js';
 import { drawZone } from './parts/zone-choice.js';
@@ -29,7 +29,7 @@ const Routes = [
   { path: /^\/services$/, load: () => import('./pages/services.js'), isOnDemand: true, isOfCluster: true },
   { path: /^\/manual\b\/?(.*)$/, load: () => import('./pages/manual.js'), isOnDemand: true },
   { path: /^\/calendars$/, load: () => import('./pages/calendars.js'), isOnDemand: true },
-  { path: /^\/alerts$/, load: () => import('./pages/alerts.js'), isOfCluster: true },
+  { path: /^\/alerts$/, load: () => import('./pages/alerts.js'), isOnDemand: true, isOfCluster: true },
   { path: /^\/cluster$/, load: () => import('./pages/cluster.js'), isOfCluster: true },
   { path: /^/, load: () => import('./pages/now.js') },
 ];
@@ -121,7 +121,6 @@ if (isSignedIn) {
   addEventListener('keydown', event => followKey(event, search));
   if (!mayOpen(ownPath())) history.replaceState(null, '', `${prefix}/`);
   await start(Routes, drawFrame);
-  zone(); // loads Intl while the requests are in progress
   follow();
 } else {
   start([{ path: /^/, load: () => import('./pages/door.js') }], drawFrame);

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
@@ -20,6 +21,8 @@ internal sealed class HttpCaller(HttpContext context, ApiKeys keys) : ICaller
     public string? Name => keys.Find(context.Request)?.Token?.Name;
 
     public Audience Audience => new(LanguageOf(context.Request), Role >= ApiRole.Write);
+
+    public Zone? Zone => ZoneCatalog.TryFind($"{context.Request.Headers["Time-Zone"]}", out var zone) ? zone : null;
 
     public bool HasSentQuery => QueryParameters.ReadNone(context.Request.QueryString) is not null;
 

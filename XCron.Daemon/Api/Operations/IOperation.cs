@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Api.Operations;
 
@@ -54,6 +55,9 @@ internal interface ICaller
     string? Name { get; }
 
     Audience Audience { get; }
+
+    /// <summary>The zone in which the caller wants to read times. Null if it names none, or an unknown one.</summary>
+    Zone? Zone { get; }
 
     /// <summary>
     /// Whether the URL has a query. An operation with <see cref="BodyRules.ToleratesQuery"/> then warns that it is

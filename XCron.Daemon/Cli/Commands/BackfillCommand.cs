@@ -118,7 +118,7 @@ internal static class BackfillCommand
     private static string SentenceOf(Invocation cli, TaskResponse task, BackfillProgress? progress) => progress switch
     {
         null => $"{task.Label} no longer has this backfill.",
-        { Message: { } message } => Words.OnOneLine(message, progress.Next?.Command),
+        { Message: not null } => Explanations.OnOneLine(progress),
         { State: BackfillWords.Running } => $"The backfill is running. To see how far it is: xcron get {task.Label}",
         _ => $"The backfill is {progress.State}: {Words.Number(progress.Done)} of "
             + $"{Words.Count(progress.Total, "time")}.",

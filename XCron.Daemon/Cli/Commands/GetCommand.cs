@@ -129,7 +129,7 @@ internal static class GetCommand
     private static string? BackfillOf(Invocation cli, TaskResponse task) => task.Backfill switch
     {
         null => null,
-        { Message: { } stopped } backfill => Words.OnOneLine(stopped, backfill.Next?.Command),
+        { Message: not null } backfill => Explanations.OnOneLine(backfill),
         var backfill => BackfillCommand.Describe(cli, backfill),
     };
 
@@ -139,10 +139,8 @@ internal static class GetCommand
         null or { Cause: not null } => null,
 
         // The person is already looking at this task.
-        { Message: { } message, Next.Command: { } command }
-            when command == $"xcron get {CommandLines.TargetOf(task.Text("name"), task.TaskId)}" =>
-            Words.OnOneLine(message, command: null),
-        { Message: { } message } next => Words.OnOneLine(message, next.Next?.Command),
+        { Message: not null } next =>
+            Explanations.OnOneLine(next, showsCommand: !Explanations.AdvisesToShow(next, task.TaskId)),
         { Repair: RepairWords.Wait } next => $"{Full(cli, next.ScheduledTime)}; in progress",
         var next => $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}",
     };

@@ -87,9 +87,8 @@ internal sealed record Holdup(TaskTime Root)
     public string Describe(string? shownId = null)
     {
         // Do not advise "xcron get" for the task that the person is already looking at.
-        var advisesShownTask =
-            Root.TaskId == shownId && Root.Next?.Command?.StartsWith("xcron get ", StringComparison.Ordinal) == true;
-        return Words.OnOneLine(Root.Message!, advisesShownTask ? null : Root.Next?.Command)
+        var advisesShownTask = Explanations.AdvisesToShow(Root, shownId);
+        return Explanations.OnOneLine(Root, showsCommand: !advisesShownTask)
             + (advisesShownTask && Root.Next!.Action == NextActions.FixService
                 ? $" To try now: xcron retry {CommandLines.TargetOf(Root.Name, Root.TaskId!)}"
                 : "");

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
-using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -72,21 +71,21 @@ internal static class StatusCommand
 
     private static IEnumerable<(Styled, Styled)> LinesOf(Invocation cli, Finding found, Styled mark, bool isBrief)
     {
-        var lines = found.Message!.Split('\n');
+        var title = Explanations.TitleOf(found);
         if (found.CausedBy is not null)
-            return [(" ", Styled.Dim($"As a result: {lines[0]}"))];
+            return [(" ", Styled.Dim($"As a result: {title}"))];
 
-        // The first line is a title, which gets the time here, except for an outage.
-        var needsTime = found.Kind != FindingKinds.Outage;
+        // The title gets the time here, except for an outage.
+        var needsTime = found is { Parts: not null, Kind: not FindingKinds.Outage };
         var since = found.Since is { } began && needsTime ? $", since {cli.Times.ShortWithOffset(began)}" : "";
 
         var next = found.Next?.Command is { } command ? $"Next: {cli.WithProgramName(command)}" : null;
 
         // Below the first line come the explanation, the next command, and the other commands. Null is no line.
         // The brief form has only the caution and the next command, or the explanation if there is no such command.
-        string?[] rest = isBrief && next is not null ? [CautionMessages.Of(found), next] :
+        string?[] rest = isBrief && next is not null ? [found.Parts?.Caution, next] :
         [
-            ResponseValue.OrNull(string.Join(' ', lines[1..])),
+            ResponseValue.OrNull(Explanations.RestOf(found)),
             next,
             .. from action in found.Actions ?? []
                where !isBrief && action.Command is not null && action.Command != found.Next?.Command
@@ -94,7 +93,7 @@ internal static class StatusCommand
                from line in (string?[])[$"Or:   {cli.WithProgramName(action.Command!)}", text]
                select line,
         ];
-        return [(mark, lines[0] + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
+        return [(mark, title + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
     }
 
     /// <summary>
@@ -110,12 +109,12 @@ internal static class StatusCommand
             lines += LinesFor(causes[count]);
         return count;
 
-        static int LinesFor(Finding found) => CautionMessages.Of(found) is null ? 2 : 3;
+        static int LinesFor(Finding found) => found.Parts?.Caution is null ? 2 : 3;
     }
 
     private static string RestOf(Finding[] hidden)
     {
-        var cautions = hidden.Count(static found => CautionMessages.Of(found) is not null);
+        var cautions = hidden.Count(static found => found.Parts?.Caution is not null);
         var count = cautions == 0 ? $"{hidden.Length} more" : $"{hidden.Length} more ({cautions} with a caution)";
         return $"   and {count}, which a pipe or --json shows";
     }

@@ -8,6 +8,7 @@ using System.Text.RegularExpressions;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Alerts;
 
@@ -298,10 +299,9 @@ internal static partial class AlertFormat
             {
                 if (found.ValueKind == JsonValueKind.Number && found.GetRawText() == "0")
                     return "";
-                var why = root.TryGetProperty(text, out var said) || root.TryGetProperty(oldText, out said)
-                    ? $"{said}"
-                    : "no reason given";
-                return $"refused with {code} {found}: {why}";
+                return root.TryGetProperty(text, out var said) || root.TryGetProperty(oldText, out said)
+                    ? AlertErrors.Refused.With(code, found, said)
+                    : AlertErrors.RefusedWithoutReason.With(code, found);
             }
         }
         catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
@@ -309,7 +309,7 @@ internal static partial class AlertFormat
             // The response does not come from the product, but for example from a proxy. It is reported below.
         }
 
-        return $"the answer has no {code}: {answer}";
+        return AlertErrors.ForeignAnswer.With(code, answer);
     }
 
     /// <summary>Leaves out lines until the request is small enough as it is sent.</summary>

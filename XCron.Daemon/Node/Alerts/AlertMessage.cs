@@ -285,7 +285,7 @@ internal sealed class AlertMessage
         var filter = news.Name.IsPattern ? "match" : "family";
         return new(
             Say(AlertMessages.OfFamily(what, news.Name.Text, same.Length).WithFullStop()),
-            Say(Wording.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.Body)),
+            Say(Wording.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.BodyWithAnswer)),
             LinkTo($"tasks?{filter}={Uri.EscapeDataString(news.Name.Text)}&order=last_failure"))
         {
             Advice = news.IsOver ? "" : Say(AlertMessages.Next("xcron list --failing")),
@@ -301,8 +301,7 @@ internal sealed class AlertMessage
         var waiting = same.Select(DetailsOf).Where(static task => task?.Blocker is { Waiting: > 0 });
         string[] waiters = [.. waiting.Select(static task => task!.Own.Name ?? task.Own.TaskId!).Distinct()];
         var message = MessageOf(first, waiters);
-        return new(
-            Say(message.Title.WithFullStop()), Say(Wording.Sentences(message.Body, message.Advice)), LinkOf(first))
+        return new(Say(message.Title.WithFullStop()), Say(message.Explanation), LinkOf(first))
         {
             Advice = message.Next?.Command is { } command ? Say(AlertMessages.Next(command)) : "",
             Incidents = same.Length,

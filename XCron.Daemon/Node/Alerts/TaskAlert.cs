@@ -102,7 +102,7 @@ internal sealed class TaskAlert
         }
 
         var total = Blocker is null ? DescribeTotal() : null;
-        return run! with { Body = Wording.Sentences(run.Body, total) };
+        return run! with { Body = Wording.Sentences(run.BodyWithAnswer, total), Answer = null };
     }
 
     /// <summary>The words for a task whose failure comes and goes, or has stopped doing so.</summary>
@@ -159,7 +159,8 @@ internal sealed class TaskAlert
         if (isNew)
         {
             var failure = RunMessages.Of(Own, label: Label);
-            return failure with { Body = Wording.Sentences(failure.Body, AlertMessages.SucceedsAgain, rest) };
+            var body = Wording.Sentences(failure.BodyWithAnswer, AlertMessages.SucceedsAgain, rest);
+            return failure with { Body = body, Answer = null };
         }
 
         var failed = AlertMessages.FailedSince(_incident.Count, InWords.TimeInZone(_incident.BeganMs, _zone));

@@ -9,6 +9,7 @@ using MimeKit;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
 using XCron.Daemon.Platform;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 
@@ -99,11 +100,11 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
 
     private static string ErrorOf(Exception failure, Client client) => failure switch
     {
-        OperationCanceledException => $"no response within {MaxTime.TotalSeconds} s",
+        OperationCanceledException => AlertErrors.NoResponse.With(MaxTime.TotalSeconds),
         SmtpCommandException refusal => $"SMTP {(int)refusal.StatusCode}: {refusal.Message}",
-        AuthenticationException => $"the user or the password is refused: {failure.Message}",
-        SslHandshakeException when client.Objection is { } why => $"the server's certificate is not accepted: {why}",
-        SslHandshakeException => "the TLS handshake failed; use smtps for port 465, and smtp for others",
+        AuthenticationException => AlertErrors.LoginRefused.With(failure.Message),
+        SslHandshakeException when client.Objection is { } why => AlertErrors.BadCertificate.With(why),
+        SslHandshakeException => AlertErrors.HandshakeFailed.With(),
         SocketException socket => FailureText.OfSocket(socket),
         _ => failure.Message,
     };

@@ -318,7 +318,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     {
         var task = check.Account.Task;
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
-        var show = $"xcron get {target}";
+        var show = CommandLines.Show(target);
         var retry = CommandsOf(task, time).Retry;
         var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open);
 

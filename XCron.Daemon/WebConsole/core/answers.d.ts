@@ -1,6 +1,11 @@
 // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
 // /openapi/v2.json, which describes each field. Times are strings of unix seconds.
 
+interface MessageParts {
+  title: string; details?: string; answer?: string; stopped_retrying?: boolean; advice?: string; caution?: string;
+  needs_care?: boolean;
+}
+
 interface ActionFilter {
   family?: string; match?: string; state?: string; last_run?: string; task_ids?: string[];
 }
@@ -15,13 +20,14 @@ interface TaskTime {
   failures?: number; error?: string; error_text?: string; host?: string; work?: string; work_detail?: string;
   answer?: string; own_body?: boolean; former_body?: boolean; caution?: string; paused_by?: string; pause_note?: string;
   shared_pause_time?: string; paused_until?: string; queue?: string; retry_time?: string; heard_time?: string;
-  give_up_time?: string; message?: string; next?: NextStep; actions?: NextStep[];
+  give_up_time?: string; message?: string; parts?: MessageParts; next?: NextStep; actions?: NextStep[];
 }
 
 interface Backfill {
   task_id: string; name?: string; state: string; since: string; until: string; timezone: string; again?: boolean;
   plan?: string; total: number; done: number; scheduled_time?: string; step?: string; stopped_by?: string;
-  run?: TaskTime; waits_for?: TaskTime; message?: string; next?: NextStep; start_time: string; end_time?: string;
+  run?: TaskTime; waits_for?: TaskTime; message?: string; parts?: MessageParts; next?: NextStep; start_time: string;
+  end_time?: string;
 }
 
 interface Queue {
@@ -121,12 +127,12 @@ interface FindingTasks {
 }
 
 interface Finding {
-  kind: string; message?: string; next?: NextStep; actions?: NextStep[]; caused_by?: string; name?: string;
-  family?: string; match?: string; rest?: boolean; error?: string; error_text?: string; sparing?: boolean;
-  service_works?: boolean; catching_up?: boolean; url_changed?: boolean; paused_with_others?: boolean;
-  pause_time?: string; running_out?: boolean; at_risk?: number; queue?: string; peer?: string; endpoint?: string;
-  detail?: string; since?: string; until?: string; expired?: boolean; count?: number; more?: boolean;
-  tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+  kind: string; message?: string; parts?: MessageParts; next?: NextStep; actions?: NextStep[]; caused_by?: string;
+  name?: string; family?: string; match?: string; rest?: boolean; error?: string; error_text?: string;
+  sparing?: boolean; service_works?: boolean; catching_up?: boolean; url_changed?: boolean;
+  paused_with_others?: boolean; pause_time?: string; running_out?: boolean; at_risk?: number; queue?: string;
+  peer?: string; endpoint?: string; detail?: string; since?: string; until?: string; expired?: boolean; count?: number;
+  more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {
@@ -409,7 +415,7 @@ interface ListAlertsAnswerHeldBack {
 }
 
 interface ListAlertsAnswerMessages {
-  time: string; address: string | null; title: string; status: string; error: string | null;
+  time: string; address: string | null; title: string; status: string; error: string | null; error_text?: string;
 }
 
 interface ListAlertsAnswer {

@@ -4,6 +4,7 @@ import { fromJson, toJson } from './exact-json.js';
 import { language, text } from './language.js';
 import { prefix } from './paths.js';
 import { redraw, waitFor } from './router.js';
+import { zone } from './zones.js';
 
 const KeyPlace = 'xcron-key';
 export const RefreshPlace = 'xcron-refresh';
@@ -94,7 +95,7 @@ export function post(call, body) {
 
 /** @param {string} path @param {RequestInit} request @returns {Promise<Response>} */
 export async function send(path, request) {
-  const headers = new Headers({ 'Accept-Language': language, 'Content-Type': 'application/json' });
+  const headers = new Headers({ 'Accept-Language': language, 'Time-Zone': zone(), 'Content-Type': 'application/json' });
   const known = key.get();
   if (known) headers.set('Authorization', `Bearer ${known}`);
   try {
@@ -135,6 +136,8 @@ export class Question {
   error = '';
   /** @type {ApiError | undefined} All that came with the error. */
   refusal;
+  /** Whether the latest request got its answer. Only then may a page say that there is nothing. */
+  isCurrent = false;
   #asked = 0;
   #restsUntil = 0;
   #took = 0;
@@ -189,11 +192,13 @@ export class Question {
       for await (data of this.answers(parameters)) {
         if (turn !== this.#asked) return;
         if (!show) continue;
-        this.data = data;
+        Object.assign(this, { data, isCurrent: true });
         show();
       }
-      Object.assign(this, { data, error: '' });
+      Object.assign(this, { data, error: '', isCurrent: true });
     } catch (failure) {
+      if (turn === this.#asked) this.isCurrent = false;
+
       // If the node is gone, the frame says so.
       if (turn === this.#asked && failure instanceof ApiError) {
         Object.assign(this, { error: failure.message, refusal: failure });

@@ -14,7 +14,6 @@ type Reading = NonNullable<Answers['previewSchedule']['readings']>[number];
 type Cluster = Answers['cluster'];
 type FoundTask = NonNullable<Finding['tasks']>[number];
 type Stats = Answers['stats'];
-type Incident = Answers['listAlerts']['incidents'][number];
 type Message = Answers['listAlerts']['messages'][number];
 
 /** A task of a chain with its last run for one scheduled time. */

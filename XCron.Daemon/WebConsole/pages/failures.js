@@ -115,7 +115,7 @@ export function open() {
 
       // A problem of status stands above the groups, unless they have all its runs.
       const open = all.filter(run => !run.dismissed);
-      const isGrouped = (/** @type {Finding} */ { kind, family, run, count = 0 }) => kind !== 'times_waiting'
+      const isGrouped = (/** @type {Finding} */ { family, run, waits_for, count = 0 }) => !waits_for
         && count <= open.filter(one => family ? one.family === family : one.task_id === run?.task_id).length;
       const lines = (status.data?.problems ?? [])
         .filter(found => NeedRepairs.includes(found.kind) && !found.caused_by && !found.rest && !isGrouped(found))
@@ -123,10 +123,11 @@ export function open() {
         .concat(retrying.data?.runs.map(lineOfRetrying) ?? []);
       const problems = holdStill('problems', lines, ({ key }) => key, 'main');
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
+      const hasNone = problems.length === 0 && question.isCurrent && status.isCurrent;
       return [
         h('header', { class: 'title' }, h('h1', {}, text.runs.title), drawViews('/failures')),
         h('div', { class: 'toolbar' },
-          h('p', { class: 'quiet' }, question.data && (groups.length === 0 ? problems.length === 0 && words.none
+          h('p', { class: 'quiet' }, question.data && (groups.length === 0 ? hasNone && words.none
             : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.scope)),
           h('select', { 'aria-label': words.span, onchange: chooseSpan },
             Spans.map(span => h('option', { value: span, selected: span === days }, text.time.days(span))))),

@@ -121,7 +121,8 @@ export function open() {
 
     draw() {
       const counts = stats.data;
-      const top = [drawHeadline(newsOf(status, counts, lastHour.data?.steps[0])), problems?.draw(status.data, after)];
+      const hour = lastHour.isCurrent ? lastHour.data?.steps[0] : undefined;
+      const top = [drawHeadline(newsOf(status, counts, hour)), problems?.draw(status.data, after)];
       const alarm = Boolean(status.data?.problems.length) && top;
       if (may.names ? !next.data : !counts) return [alarm, h('p', { class: 'error' }, stats.error || next.error)];
       if (counts ? !Object.values(counts.tasks).some(Boolean) : next.data?.tasks.length === 0) {
@@ -151,11 +152,11 @@ export function open() {
  * The number of problems. Without problems, the numbers of tasks.
  * @param {Question<'status'>} status
  * @param {Stats | null} stats A team has none.
- * @param {Slot | undefined} hour
+ * @param {Slot | undefined} hour Missing for a team, and while it is not known.
  * @returns {Line[]}
  */
-function newsOf({ data, error }, stats, hour) {
-  if (error || !data) return [[error ? 'late' : 'quiet', error || text.now.title]];
+function newsOf({ data, error, isCurrent }, stats, hour) {
+  if (error || !data || data.ok && !isCurrent) return [[error ? 'late' : 'quiet', error || text.now.title]];
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
 
@@ -163,10 +164,10 @@ function newsOf({ data, error }, stats, hour) {
   const lines = [];
   if (!data.ok) lines.push(['failed', words.problems(number(data.problems.filter(one => !one.caused_by).length))]);
   if (hour?.late) lines.push(['late', words.late(number(hour.late), number(ran))]);
-  if (lines.length === 0 && data.notices.some(found => found.kind.startsWith('runs_'))) {
+  if (lines.length === 0 && data.notices.some(found => found.run || found.kind.startsWith('runs_'))) {
     lines.push(['late', words.notices]);
   } else if (lines.length === 0) {
-    lines.push(['ok', !stats ? words.teamIsWell : ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
+    lines.push(['ok', !hour ? words.teamIsWell : ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
   }
   if (lines.length === 1 && stats) {
     const { tasks } = stats;

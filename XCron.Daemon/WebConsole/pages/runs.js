@@ -125,7 +125,7 @@ export function open() {
         h('header', { class: 'title' }, h('h1', {}, text.runs.title), drawViews('/runs')),
         h('search', { class: 'toolbar' }, drawFilters(wanted, change), range.draw()),
         search.error && h('p', { class: 'error', role: 'alert' }, search.error),
-        rows.length > 0 ? drawRunTable(rows, range.since) : search.hasEnded && drawNone(wanted, range),
+        rows.length > 0 ? drawRunTable(rows, range.since) : search.hasEnded && !search.error && drawNone(wanted, range),
         search.drawEnd(),
       ];
     },

@@ -261,7 +261,7 @@ export function open() {
             && drawChoice('queue', { '': words.anyQueue, ...Object.fromEntries(known) }),
           drawChoice('order', words.orders)),
         list.error && h('p', { class: 'error', role: 'alert' }, list.error),
-        isEmpty && drawNothing(),
+        isEmpty && list.isCurrent && drawNothing(),
         tasks.length > 0 && h('table', { id: 'tasks' },
           h('thead', {}, h('tr', {},
             may.operate && h('td', {}, h('input', {

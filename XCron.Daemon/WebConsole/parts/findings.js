@@ -2,50 +2,51 @@
 
 import { h } from '../core/elements.js';
 import { text, time } from '../core/language.js';
-import { timesOf } from './message-times.js';
 
 /** @typedef {import('../core/elements.js').Content} Content */
-
-/** The place after a sentence, in English or Chinese. */
-const SentenceEnd = /(?<=\.) |(?<=。)/;
+/** @typedef {Pick<Finding, 'message' | 'parts' | 'next' | 'since'> & { kind?: string }} Explained */
 
 /** The problems first. @param {Answers['status'] | null} status */
 export const findingsOf = status => status ? [...status.problems, ...status.notices] : [];
 
 /**
- * The first line of the message.
- * @param {Pick<Finding, 'message' | 'name' | 'since'> & { kind?: string }} finding
- * @param {string} [href] Where its name leads.
+ * A node of 0.10 behind the same address sends no parts, so its whole message stands for the title.
+ * @param {Explained} about @param {string} [href] Where the title leads.
  */
-export function describe({ kind, message = '', name, since }, href) {
-  const [title] = message.split('\n');
-  const place = href && name ? title.indexOf(name) : -1;
+export function describe({ kind, message, parts, since }, href) {
+  const title = parts?.title ?? message;
   return [
-    place < 0 || !name ? title
-      : [title.slice(0, place), h('a', { class: 'name', href }, name), title.slice(place + name.length)],
+    href ? h('a', { class: 'name', href }, title) : title,
     since && kind !== 'outage' && h('small', {}, text.now.since, time(since)),
   ];
 }
 
-/** The other lines. @param {{ message?: string }} about */
-export const drawAdvice = about => h('p', {}, timesOf(about)((about.message ?? '').split('\n').slice(1).join(' ')));
+/** @param {string | undefined} answer */
+const drawAnswer = answer => answer && h('p', { class: 'answer' }, text.now.answer, text.colon, h('samp', {}, answer));
+
+/** All that follows the title, with nothing folded. @param {Explained} about */
+export const drawAdvice = ({ message, parts, next }) =>
+  [drawAnswer(parts?.answer), h('p', {}, parts ? [parts.details, ' ', next?.text] : message)];
 
 /**
- * The first sentence of the advice says what happens next. The rest opens on a click.
- * @param {{ message?: string, next?: NextStep }} about @param {Content[]} [more]
+ * First comes what the service said, then the details and the advice. Only the advice that is the same for every
+ * failure is folded, with the command and the links.
+ * @param {Explained} about @param {Content[]} [more]
  */
-export function drawDetails(about, more = []) {
-  const { message = '', next } = about;
-  const withTimes = timesOf(about);
-  const lines = message.split('\n').slice(1);
-  const advice = (next?.text ? lines.pop() : lines.shift()) ?? '';
-  const [first] = advice.split(SentenceEnd);
-  const rest = [...lines, advice.slice(first.length)].join(' ').trim();
-  const hidden = [
-    rest && h('p', {}, withTimes(rest)), ...more, next?.command && h('p', {}, h('code', {}, next.command)),
+export function drawDetails({ parts, next }, more = []) {
+  const { answer, details, advice, stopped_retrying: hasStopped, needs_care: needsCare } = parts ?? {};
+  const isRoutine = hasStopped && !needsCare;
+  const shown = [
+    details && [details, ' '], !isRoutine && advice && h('span', { class: needsCare && 'caution' }, advice),
   ].filter(Boolean);
-  if (hidden.length === 0) return h('p', {}, withTimes(first));
-  return h('details', {}, h('summary', {}, first ? withTimes(first) : text.more), hidden);
+  const folded = [
+    isRoutine && h('p', {}, advice), ...more, next?.command && h('p', {}, h('code', {}, next.command)),
+  ].filter(Boolean);
+  return [
+    drawAnswer(answer),
+    folded.length === 0 ? h('p', {}, shown)
+      : h('details', {}, h('summary', {}, shown.length > 0 ? shown : text.more), folded),
+  ];
 }
 
 /**
@@ -56,17 +57,17 @@ export function drawDetails(about, more = []) {
  * @property {Content} [details]
  * @property {Content} [buttons]
  * @property {boolean} [isNotice]
+ * @property {boolean} [hasStopped] xcron has stopped retrying. The list says that once for all its lines.
  */
 
 /**
  * The consequences stand among the details of their cause.
  * @param {Answers['status'] | null} status @param {Finding} finding
- * @param {string} [href] Where its name leads. @param {Content} [list] Its tasks.
- * @param {(finding: Finding, more: Content[]) => Content} [explain]
+ * @param {string} [href] Where its title leads. @param {Content} [list] Its tasks.
  * @returns {Problem}
  */
-export function problemOf(status, finding, href, list, explain = drawDetails) {
-  const { kind, name, peer, tasks, waits_for: root, actions = [] } = finding;
+export function problemOf(status, finding, href, list) {
+  const { kind, name, peer, tasks, waits_for: root, parts, actions = [] } = finding;
   const all = findingsOf(status);
   const later = all.slice(all.indexOf(finding) + 1);
   const end = later.findIndex(other => !other.caused_by);
@@ -74,18 +75,22 @@ export function problemOf(status, finding, href, list, explain = drawDetails) {
   const isNotice = !status?.problems.includes(finding);
   return {
     key: [kind, name ?? root?.task_id ?? root?.name ?? tasks?.[0]?.task_id, peer, isNotice,
-      ...actions.map(step => step.action)].join(' '),
-    title: describe({ ...finding, name: name ?? root?.name }, href),
-    details: explain(finding, [
+      Boolean(parts?.answer), ...actions.map(step => step.action)].join(' '),
+    title: describe(finding, href),
+    details: drawDetails(finding, [
       ...consequences.map(other => h('p', {}, '↳ ', describe(other))), list,
       h('p', {}, h('a', { class: 'link', href: `/manual/problems#${kind}` }, text.manual.entry)),
     ]),
     isNotice,
+    hasStopped: parts?.stopped_retrying,
   };
 }
 
 /** @param {Problem[]} problems */
-export const drawProblems = problems => problems.length > 0 && h('ul', { key: 'problems', id: 'problems' },
-  problems.map(({ key, title, details, buttons, isNotice }) => h('li', { key, class: isNotice && 'mild' },
-    h('div', {}, h('h2', {}, title), details),
-    h('div', { class: 'buttons' }, buttons))));
+export const drawProblems = problems => problems.length > 0 && [
+  h('ul', { key: 'problems', id: 'problems' },
+    problems.map(({ key, title, details, buttons, isNotice }) => h('li', { key, class: isNotice && 'mild' },
+      h('div', {}, h('h2', {}, title), details),
+      h('div', { class: 'buttons' }, buttons)))),
+  problems.some(line => line.hasStopped) && h('p', { class: 'stopped quiet' }, text.now.stopped),
+];

@@ -6,7 +6,6 @@ import { text, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/problems.js';
 import { resume, resumeQueue } from './actions.js';
-import { drawExplanation, hasStoppedRetrying, partsOf } from './explanation.js';
 import { tasksOf } from './families.js';
 import { drawProblems, findingsOf, problemOf } from './findings.js';
 import { backfill, changeFamily, repair } from './on-demand.js';
@@ -42,7 +41,6 @@ export class Problems {
     const shown = holdStill('problems', this.#showsAll ? all : all.slice(0, Rows), ({ key }) => key, 'main');
     return [
       drawProblems(shown),
-      shown.some(line => line.hasStopped) && h('p', { class: 'stopped quiet' }, words.stopped),
       !this.#showsAll && all.length > Rows && h('button', { class: 'more', onclick: showAll }, text.more),
     ];
   }
@@ -50,25 +48,33 @@ export class Problems {
 
 /**
  * @param {Answers['status'] | null} status @param {Finding} found @param {After} after
- * @returns {import('./findings.js').Problem & { hasStopped?: boolean }}
+ * @returns {import('./findings.js').Problem}
  */
 export function lineOf(status, found, after) {
   const { kind, match, family = match, tasks = [] } = found;
-  const run = family ? undefined : found.run ?? found.waits_for ?? found.backfill?.run;
-  const href = family ? `${tasksOf(found)}&state=${States[kind] ?? ''}`
-    : run?.task_id && `/tasks/${run.task_id}`;
+  const run = runOf(found);
+  const href = ownPageOf(found);
   const list = !family && !run && tasks.length > 0
     && h('ul', { class: 'lines' }, tasks.map(task => drawTask(task, kind, after)));
   const buttons = [drawButtons(found, after), run && drawNextStep(run, after)].flat().filter(Boolean);
   const looksFirst = may.operate && found.next?.action === 'inspect' && Boolean(found.actions?.length);
   const place = (looksFirst || buttons.length === 0) && drawPlace(found, href);
-  const problem = problemOf(status, found, href, list, drawExplanation);
-  return {
-    ...problem,
-    key: `${problem.key} ${Boolean(partsOf(found).answer)}`,
-    buttons: [place, buttons],
-    hasStopped: hasStoppedRetrying(found),
-  };
+  return { ...problemOf(status, found, href, list), buttons: [place, buttons] };
+}
+
+/** A line that only leads to the page with the buttons. @param {Answers['status']} status @param {Finding} found */
+export const linkedLineOf = (status, found) =>
+  ({ ...problemOf(status, found), buttons: drawPlace(found, ownPageOf(found)) });
+
+/** The run of a family is only an example. @param {Finding} found */
+const runOf = ({ match, family = match, run, waits_for, backfill }) =>
+  family ? undefined : run ?? waits_for ?? backfill?.run;
+
+/** That of its family or its task. @param {Finding} found */
+function ownPageOf(found) {
+  if (found.family ?? found.match) return `${tasksOf(found)}&state=${States[found.kind] ?? ''}`;
+  const task = runOf(found)?.task_id;
+  return task && `/tasks/${task}`;
 }
 
 /** @param {FoundTask} task @param {string} kind @param {After} after */

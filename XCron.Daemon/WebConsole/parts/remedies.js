@@ -66,5 +66,6 @@ export function holdupOf(root, after) {
     details: drawDetails(root),
     buttons: drawNextStep(root, after),
     isNotice: root.next?.action === 'wait',
+    hasStopped: root.parts?.stopped_retrying,
   };
 }

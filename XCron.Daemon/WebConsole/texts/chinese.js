@@ -27,6 +27,8 @@ export const chinese = {
     tasks: (count, state) => `${state} ${count} 个`,
     notEnded: '执行中或重试中',
     teamIsWell: '没有任务失败，也没有逾期',
+    answer: '服务的回应',
+    stopped: 'xcron 已停止重试失败的执行。',
     since: ' 始于 ',
     late: (late, all) => `过去一小时的 ${all} 次执行中有 ${late} 次迟到`,
     problems: count => `${count} 个问题需要处理`,
@@ -42,7 +44,6 @@ export const chinese = {
   },
 
   noLeader: '没有领导者：在线的节点未过半数',
-  outstandingRuns: runs => `${runs} 次执行已逾期`,
 
   axis: {
     label: '当前前后的执行',
@@ -114,7 +115,6 @@ export const chinese = {
   },
 
   time: {
-    dayOfMessage: day => `${day.getUTCMonth() + 1} 月 ${day.getUTCDate()} 日周${'日一二三四五六'[day.getUTCDay()]}`,
     now: '现在',
     second: '秒',
     minute: '分钟',

@@ -31,6 +31,8 @@ export const english = {
     notEnded: 'running or retrying',
     teamIsWell: 'No task is failing, and nothing is outstanding',
     since: ' since ',
+    answer: 'The service said',
+    stopped: 'xcron has stopped retrying the failed runs.',
     late: (late = '', all = '') =>
       `${late} of ${all} runs in the last hour ${late === '1' ? 'was' : 'were'} late`,
     problems: (count = '') => count === '1' ? '1 problem needs attention' : `${count} problems need attention`,
@@ -46,7 +48,6 @@ export const english = {
   },
 
   noLeader: 'The cluster has no leader: most of its nodes are missing',
-  outstandingRuns: (runs = '') => `${runs} ${runs === '1' ? 'run is' : 'runs are'} outstanding`,
 
   axis: {
     label: 'Runs around now',
@@ -119,8 +120,6 @@ export const english = {
   },
 
   time: {
-    // As the node writes a day in its messages.
-    dayOfMessage: (/** @type {Date} */ day) => day.toUTCString().replace(/, 0?(\d+ \w+).*/, ' $1'),
     now: 'now',
     second: 's',
     minute: 'min',

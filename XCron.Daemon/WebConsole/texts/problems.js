@@ -9,12 +9,6 @@ const english = {
   openCalendar: 'Open the calendar',
   openCluster: 'Show the nodes',
   resumeAll: 'Resume all',
-  answer: 'The service said',
-  stopped: 'xcron has stopped retrying the failed runs.',
-
-  // These repeat how the node words its messages.
-  stoppedInMessage: 'xcron has stopped retrying.',
-  answerInMessage: / ?The service said: "(.*)"\./,
 };
 
 /** @type {typeof english} */
@@ -25,11 +19,6 @@ const chinese = {
   openCalendar: '打开日历',
   openCluster: '查看节点',
   resumeAll: '全部恢复',
-  answer: '服务的回应',
-  stopped: 'xcron 已停止重试失败的执行。',
-
-  stoppedInMessage: 'xcron 已停止重试。',
-  answerInMessage: /服务的回应：“(.*)”。/,
 };
 
 export const words = language === 'zh' ? chinese : english;

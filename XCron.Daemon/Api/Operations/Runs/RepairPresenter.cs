@@ -31,7 +31,11 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         var task = account.Task;
         var reports = new RunReports(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
         if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
-            return reports.Of(backlog, task).WithWords(language);
+        {
+            // The blocking run can be of a task in another zone, but the reader is looking at this task.
+            var blocker = reports.Of(backlog, task) with { Timezone = reports.ZoneOf(task).Timezone };
+            return blocker.WithWords(language);
+        }
 
         if (account.NextRepair is not { } time)
             return null;

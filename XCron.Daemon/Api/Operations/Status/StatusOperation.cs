@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
@@ -35,7 +36,7 @@ internal sealed class StatusOperation(
         var cluster = state.Guard is null ? await clusterView.AskAsync(caller.Aborted) : clusterView.Read();
         var hasCurrentState = request.IsStale ? cluster.IsUpToDate : hasRead;
         if (!hasCurrentState)
-            return ResponseOf(FindWithoutState(cluster), [], caller.Audience.Language);
+            return ResponseOf(FindWithoutState(cluster), [], caller);
 
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
         var holdups = _tasks.FindHoldups();
@@ -52,7 +53,7 @@ internal sealed class StatusOperation(
             .. _tasks.FindDropped(),
             .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
         ]);
-        return ResponseOf(problems, notices, caller.Audience.Language);
+        return ResponseOf(problems, notices, caller);
     }
 
     /// <summary>Returns the problems without asking another node, and without their texts.</summary>
@@ -115,12 +116,15 @@ internal sealed class StatusOperation(
         return [.. Causes.Link([.. FindOfCluster(cluster, writers)]), .. ofNodes, .. FindUndeliverable()];
     }
 
-    private StatusResponse ResponseOf(Finding[] problems, Finding[] notices, Language language) => new()
+    private StatusResponse ResponseOf(Finding[] problems, Finding[] notices, ICaller caller) => new()
     {
         Ok = problems.Length == 0,
-        Problems = problems.Select(found => found.WithWords(language, settings.DefaultZone)),
-        Notices = notices.Select(found => found.WithWords(language, settings.DefaultZone)),
+        Problems = WithWords(problems, caller.Audience.Language, caller.Zone),
+        Notices = WithWords(notices, caller.Audience.Language, caller.Zone),
     };
+
+    private IEnumerable<Finding> WithWords(Finding[] findings, Language language, Zone? readerZone) =>
+        findings.Select(found => found.WithWords(language, settings.DefaultZone, readerZone));
 
     /// <summary>
     /// Returns the problems while this node's state is not up to date. The node then reports only what the members say
