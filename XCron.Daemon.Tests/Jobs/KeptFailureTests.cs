@@ -1,7 +1,12 @@
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.Api;
+using XCron.Daemon.Tests.Api.Operations.Teams;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -32,6 +37,47 @@ internal sealed class KeptFailureTests : IDisposable
 
         Assert.That(
             (kept, dropped, await KindsAsync(), IsThere), Is.EqualTo(("tasks_failing", "failures_dropped", "", false)));
+    }
+
+    [TestCase("pay/", "shop/order/{0}/cancel", 120)]
+    [TestCase("team/eu/pay/", "team/eu/shop/{0}", 1100, Category = "Slow")]
+    [TestCase("team/pay/", "{0}", 1100, Category = "Slow")]
+    public async Task A_team_is_told_of_its_removal_however_many_others_lose(string team, string others, int count)
+    {
+        await _world.CreateAsync($"{team}refund/1", "+1s", Once);
+        await _world.PassAsync(2);
+        await _world.RestartAsync(Day);
+        await FailManyAsync(_world, others, count);
+        await _world.RestartAsync(13 * Day);
+        await _world.PassAsync(30);
+        await _world.RestartAsync(Day);
+        await _world.PassAsync(30);
+
+        var context = ApiHost.Request("GET", "/xcron/status");
+        context.Request.Headers[ApiKeys.KeyHeader] = "read";
+        await new ApiEndpoints(_world.Parts with { Keys = new([TeamHost.Hash("read", team)]) }).HandleAsync(context);
+
+        var notice = (await ApiHost.ReadAsync(context)).Data.GetProperty("notices").EnumerateArray().Single();
+        var dropped = _world.Tasks.Dropped.Read()!;
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(
+            notice.GetProperty("tasks").EnumerateArray().Select(static task => $"{task.GetProperty("name")}"),
+            Is.EqualTo([$"{team}refund/1"]));
+        Assert.That(dropped.Count, Is.EqualTo(count + 1));
+        Assert.That(dropped.Latest, Has.Count.AtMost(DroppedFailures.MaxNamed));
+    }
+
+    [Test]
+    public async Task Until_the_cluster_has_the_new_version_only_the_latest_hundred_are_named()
+    {
+        using var old = new JobWorld(ClusterVersion.V09) { Respond = _world.Respond };
+        await FailManyAsync(old, "order/{0}", 120);
+
+        await old.RestartAsync(14 * Day);
+        await old.PassAsync(5);
+
+        var dropped = old.Tasks.Dropped.Read()!;
+        Assert.That((dropped.Count, dropped.Latest.Count), Is.EqualTo((120, 100)));
     }
 
     [Test]
@@ -142,6 +188,16 @@ internal sealed class KeptFailureTests : IDisposable
         await other.DoAsync("import?paused=false", await _world.BackupAsync());
 
         Assert.That(await other.StateAsync(Name), Is.EqualTo(isNameTaken ? "scheduled" : "failed"));
+    }
+
+    private static async Task FailManyAsync(JobWorld world, string names, int count)
+    {
+        foreach (var numbers in Enumerable.Range(1, count).Chunk(500))
+        {
+            var tasks = numbers.Select(number => JobWorld.TaskOf(names.Replace("{0}", $"{number}"), "+1s", Once));
+            await world.DoAsync("createTasks", $$"""{"tasks": [{{string.Join(',', tasks)}}]}""");
+            await world.PassAsync(5);
+        }
     }
 
     private async Task FailAsync(string options = "")

@@ -284,4 +284,10 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A step of a backfill waits for the tasks that it needs.</summary>
     public static Rule BackfillsWaitForNeeds => new(ClusterVersion.V011);
+
+    /// <summary>
+    /// The names of dropped failures share their table by prefix. Before, it kept the latest 100, so the failures of
+    /// one team pushed out those of another.
+    /// </summary>
+    public static Rule SharedDroppedFailures => new(ClusterVersion.V011);
 }

@@ -255,7 +255,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         SweptDueMs = SweptTimes.DueMsAfterSweep(this, record, nowMs);
         if (record.IsUnrepairedOneTime && Version.Has(Rule.KeptFailures))
-            Dropped.Add(record, nowMs);
+            Dropped.Add(record, nowMs, Version);
         Sweep(record);
     }
 

@@ -175,8 +175,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     }
 
     /// <summary>
-    /// Returns the notice failures_dropped. The state names only the latest dropped tasks, so a key with a prefix
-    /// learns only of its own tasks among them.
+    /// Returns the notice failures_dropped. The state does not name all dropped tasks, so a key with a prefix may have
+    /// lost more than it is told.
     /// </summary>
     public Finding[] FindDropped()
     {
