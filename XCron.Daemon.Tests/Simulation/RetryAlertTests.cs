@@ -279,6 +279,68 @@ internal sealed class RetryAlertTests
         Assert.That(Text(Problems().Single(), "count"), Is.EqualTo("2"));
     }
 
+    // Retries with fewer failures go first, so no bad price has its third attempt before the backlog has drained.
+    [Test]
+    public void Bad_prices_in_a_backlog_of_retries_alert_before_their_third_attempt()
+    {
+        _cluster.World.Target.Shop = call => Second < 5 ? (429, 10) : call.Story % 15 == 0 ? (500, 10) : (200, 2000);
+        Create(300, InQueue);
+
+        GoOnTo(150);
+
+        Assert.That(Alerts(), Is.EqualTo("runs_retrying"));
+    }
+
+    [TestCase(500, 25, TestName = "A_short_spell_of_errors_in_a_backlog_of_retries_sends_no_alert")]
+    [TestCase(502, 150, TestName = "A_bad_instance_in_a_backlog_of_retries_is_not_taken_for_bad_items")]
+    public void Retries_that_fail_once_more(int status, int forSeconds)
+    {
+        _cluster.World.Target.Shop = call =>
+        {
+            var failsAgain = call.Attempt == 2 && call.Story % 10 == 0 && Second >= 70 && Second < 70 + forSeconds;
+            return Second < 5 ? (429, 10) : failsAgain ? (status, 10) : (200, 2000);
+        };
+        Create(300, InQueue);
+
+        GoOnTo(400);
+
+        Assert.That((Alerts(), Successes()), Is.EqualTo(("", 300)));
+    }
+
+    [Test]
+    public void A_price_that_keeps_failing_after_a_resume_alerts_before_an_outage_hides_it()
+    {
+        _cluster.World.Target.Shop = static call => call.Story == 1 ? (500, 10) : (200, 2000);
+        Create(1, InQueue, dueSecond: -1);
+        Create(200, InQueue);
+        GoOnTo(1);
+        SetPaused(isQueue: false, true);
+        GoOnTo(50);
+
+        SetPaused(isQueue: false, false);
+        GoOnTo(78);
+        FailIf(static _ => true);
+        GoOnTo(100);
+
+        Assert.That(Alerts(), Is.EqualTo("runs_retrying"));
+    }
+
+    [Test]
+    public void A_bad_price_that_was_repaired_in_a_pause_does_not_alert_again_at_the_resume([Values] bool isQueue)
+    {
+        _cluster.World.Target.Shop = call => call.Story == 1 && Second < 100 ? (500, 10) : (200, 2000);
+        Create(1, InQueue, dueSecond: -1);
+        Create(200, InQueue);
+        GoOnTo(100);
+        SetPaused(isQueue, true);
+        GoOnTo(130);
+
+        SetPaused(isQueue, false);
+        GoOnTo(300);
+
+        Assert.That(Alerts("runs_retrying"), Is.EqualTo("runs_retrying, end of runs_retrying"));
+    }
+
     [Test]
     public void A_service_that_fails_most_calls_alerts_although_each_run_gets_through()
     {

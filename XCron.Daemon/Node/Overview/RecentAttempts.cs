@@ -31,12 +31,19 @@ internal sealed class RecentAttempts
     /// <summary>If so many different tasks fail without a success between them, the service is in trouble.</summary>
     private const int TasksOfTrouble = 3;
 
+    // A spell has at least so many failed retries, and at most so many successes between two of them.
+    private const int RetriesOfSpell = 3;
+    private const int MaxSuccessesInSpell = 100;
+
     // A ring. The position of a quarter follows from its start.
     private readonly Quarter[] _quarters = new Quarter[KeptQuarters];
 
     // The first tasks that have failed since the last success.
     private readonly List<TaskId> _failedInARow = [];
-    private bool _hasSucceeded;
+    private long _successes;
+
+    // The latest spell of failed retries, and the value of _successes at the last of them.
+    private (long FirstMs, long LastMs, long Retries, long Successes) _spell;
 
     /// <summary>When the attempt ended that was noted last.</summary>
     public long LastEndMs { get; private set; }
@@ -45,7 +52,7 @@ internal sealed class RecentAttempts
     public bool IsInTrouble => _failedInARow.Count == TasksOfTrouble;
 
     /// <summary>Whether all attempts are failures of one task, which leaves nothing to compare it with.</summary>
-    public bool IsOfOneTask => !_hasSucceeded && _failedInARow.Count == 1;
+    public bool IsOfOneTask => _successes == 0 && _failedInARow.Count == 1;
 
     /// <returns>The tasks that have failed alone since the previous success, while the service was up.</returns>
     public TaskId[] NoteSuccess(long endMs, long quarterMs)
@@ -53,7 +60,7 @@ internal sealed class RecentAttempts
         QuarterAt(endMs, quarterMs).Successes++;
         TaskId[] failedAlone = IsInTrouble || _failedInARow.Count == 0 ? [] : [.. _failedInARow];
         _failedInARow.Clear();
-        _hasSucceeded = true;
+        _successes++;
         return failedAlone;
     }
 
@@ -62,6 +69,18 @@ internal sealed class RecentAttempts
         QuarterAt(endMs, quarterMs).Failures++;
         if (!IsInTrouble && !_failedInARow.Contains(task))
             _failedInARow.Add(task);
+    }
+
+    /// <summary>
+    /// Notes a retry that the service has taken and failed while other runs succeeded. Returns whether that keeps
+    /// happening: for over half of late_after, and more often than the rare errors of a healthy service.
+    /// </summary>
+    public bool NoteRetryFailedAlone(long timeMs, long lateAfterMs)
+    {
+        var isOver = Math.Abs(timeMs - _spell.LastMs) >= lateAfterMs
+            || _successes - _spell.Successes > MaxSuccessesInSpell;
+        _spell = isOver ? (timeMs, timeMs, 1, _successes) : (_spell.FirstMs, timeMs, _spell.Retries + 1, _successes);
+        return _spell.Retries >= RetriesOfSpell && timeMs - _spell.FirstMs > lateAfterMs / 2;
     }
 
     public ServiceHealth Read(long nowMs, long lateAfterMs, long quarterMs)

@@ -39,10 +39,12 @@ internal sealed class RetryingRuns(
         var resumedMs = Math.Max(notes.FreshStartMs, queue is null ? 0 : backlogs.ResumedMsOf(queue));
 
         // After a resume or a start of this node, there is no evidence yet that the service works. If that time
-        // is far in the future, the clock was set back since.
-        var hasWatchedEnough = Math.Abs(nowMs - Math.Max(_watchedSinceMs, resumedMs)) >= _lateAfterMs;
+        // is far in the future, the clock was set back since. Evidence against a run counts as soon as it is there.
+        var watchedSinceMs = Math.Max(_watchedSinceMs, resumedMs);
+        var hasWatchedEnough = Math.Abs(nowMs - watchedSinceMs) >= _lateAfterMs;
+        var isBadItem = FailsByItself(unsent, notes) && (hasWatchedEnough || run.LastAttempt!.EndMs > watchedSinceMs);
         var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetriesForTime;
-        return new(unsent.SinceMs, hasWatchedEnough && IsProblem(task, unsent, service, notes))
+        return new(unsent.SinceMs, isBadItem || (hasWatchedEnough && IsProblem(task, unsent, service)))
         {
             Last = run.LastAttempt,
             IsLastAtFormerUrl = run.IsUrlChanged || run.LastAttempt?.Attempt <= notes.AttemptsAtFormerUrl,
@@ -64,7 +66,7 @@ internal sealed class RetryingRuns(
     private bool IsOwnNews(in TaskFrame task, UnsentRun unsent) =>
         HasLasted(unsent.SinceMs) && !task.ToRecord(queue: null).HasFailed;
 
-    private bool IsProblem(in TaskFrame task, UnsentRun unsent, ServiceHealth service, RetryNotes notes)
+    private bool IsProblem(in TaskFrame task, UnsentRun unsent, ServiceHealth service)
     {
         // If a service fails most calls, each run may still get through before it is late.
         if (service.KeepsFailing)
@@ -76,7 +78,7 @@ internal sealed class RetryingRuns(
         var hasJustFailed = run.LastAttempt is { } last && last.StartMs == unsent.SinceMs && !HasLasted(last.EndMs);
         if (!HasLasted(unsent.SinceMs) || hasJustFailed)
             return false;
-        if (!service.Works || FailsByItself(unsent, notes))
+        if (!service.Works)
             return true;
 
         // In a queue, the forecast knows whether a run will make its deadline.
@@ -87,12 +89,16 @@ internal sealed class RetryingRuns(
     /// <summary>
     /// Whether the run keeps failing while others succeed, as an order that breaks the job does. A healthy run can fail
     /// in two deployments, or twice at a bad instance. So it must have failed alone for longer than such a trouble
-    /// lasts.
+    /// lasts, unless the service itself has taken and failed its retries. In a backlog, its next attempt can be minutes
+    /// away. Then the retries of other runs can show the same.
     /// </summary>
-    private bool FailsByItself(UnsentRun unsent, RetryNotes notes) =>
-        unsent.Run is { Failures: >= FailuresOfBadItem, LastAttempt: { } last }
-        && notes.WasLastAlone
-        && last.EndMs - notes.FirstAloneMs > _lateAfterMs / 2;
+    private bool FailsByItself(UnsentRun unsent, RetryNotes notes)
+    {
+        if (unsent.Run is not { LastAttempt: { } last } run || !notes.WasLastAlone || !HasLasted(unsent.SinceMs))
+            return false;
+        var keepsFailing = run.Failures >= FailuresOfBadItem && last.EndMs - notes.FirstAloneMs > _lateAfterMs / 2;
+        return keepsFailing || notes.TakenRetriesAlone >= FailuresOfBadItem || notes.IsInSpell;
+    }
 
     private bool HasLasted(long sinceMs) => nowMs - sinceMs >= _lateAfterMs;
 }

@@ -100,7 +100,7 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
         // A run also fails when its time is over. Its last attempt was counted when that ended.
         var endsWithAttempt = open.State is RunState.Claimed or RunState.Accepted;
         if (endsWithAttempt && run.Status is RunStatus.Ok or RunStatus.Failed)
-            Note(before, open, isSuccess: run.Status == RunStatus.Ok, run.EndMs);
+            Note(before, open, run.Status == RunStatus.Ok ? null : run, run.EndMs);
         if (open.IsFailing || run.Status != RunStatus.Ok)
             Forget(before.Id);
     }
@@ -113,9 +113,9 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
                 continue;
 
             if (run.HasFailedSince(former))
-                Note(after, former, isSuccess: false, run.LastAttempt!.EndMs);
+                Note(after, former, run.LastAttempt, run.LastAttempt!.EndMs);
             else if (run.IsConfirmedByWorker && !former.IsConfirmedByWorker)
-                Note(after, former, isSuccess: true, Math.Max(run.Job!.AcceptedMs, run.Job.LastReportMs));
+                Note(after, former, failure: null, Math.Max(run.Job!.AcceptedMs, run.Job.LastReportMs));
 
             var isResumed = before.Phase == TaskPhase.Paused && after.Phase != TaskPhase.Paused;
             var hasNewUrl = run.IsUrlChanged && !after.Definition.Utf8Url.SequenceEqual(before.Definition.Utf8Url);
@@ -156,6 +156,9 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
     private static bool IsRecent(long timeMs, long nowMs, long quarterMs) =>
         Math.Abs(nowMs - timeMs) < RecentAttempts.KeptQuarters * quarterMs;
 
+    /// <summary>A refusal, a timeout or the error of a gateway says nothing about the run that has got it.</summary>
+    private static bool WasTaken(FinishedRun failure) => failure.HttpStatus is not (0 or 429 or 502 or 503 or 504);
+
     private static void ForgetIdle(Dictionary<uint, RecentAttempts> services, long nowMs, long quarterMs)
     {
         foreach (var (hash, attempts) in services)
@@ -176,7 +179,8 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
     private bool IsInBreak(long nowMs) => _followedMs is { } lastMs && Math.Abs(nowMs - lastMs) >= BreakMs;
 
     /// <param name="run">The run during the attempt.</param>
-    private void Note(TaskRecord task, OpenRun run, bool isSuccess, long endMs)
+    /// <param name="failure">Null if the attempt has succeeded.</param>
+    private void Note(TaskRecord task, OpenRun run, FinishedRun? failure, long endMs)
     {
         // An attempt at a former URL says nothing about the present one. A node that catches up sees old attempts.
         var quarterMs = QuarterMs;
@@ -190,10 +194,10 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
         {
             var endpoint = FindOrAdd(_endpoints, endpointHash);
             var host = FindOrAdd(_hosts, hostHash);
-            if (isSuccess)
+            if (failure is null)
             {
-                NoteFailuresAlone(host?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: true, endMs);
-                NoteFailuresAlone(endpoint?.NoteSuccess(endMs, quarterMs) ?? [], isAtHost: false, endMs);
+                NoteSuccess(host, isAtHost: true, endMs, quarterMs);
+                NoteSuccess(endpoint, isAtHost: false, endMs, quarterMs);
                 return;
             }
 
@@ -201,18 +205,33 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
             endpoint?.NoteFailure(task.Id, endMs, quarterMs);
             var isComparedWithHost = endpoint is null or { IsOfOneTask: true };
             var mayBeAlone = (isComparedWithHost ? host : endpoint) is { IsInTrouble: false };
-            if (_notes.TryGetValue(task.Id, out var notes) || (mayBeAlone && _notes.Count < MaxNotes))
-                _notes[task.Id] = notes with { WasLastAlone = false, IsComparedWithHost = isComparedWithHost };
+            if (!_notes.TryGetValue(task.Id, out var notes) && !(mayBeAlone && _notes.Count < MaxNotes))
+                return;
+            _notes[task.Id] = notes with
+            {
+                WasLastAlone = false,
+                WasLastTakenRetry = run.IsFailing && WasTaken(failure),
+                IsComparedWithHost = isComparedWithHost,
+            };
         }
     }
 
-    /// <summary>A task without notes has ended since it failed. The caller holds the lock.</summary>
-    private void NoteFailuresAlone(TaskId[] tasks, bool isAtHost, long successMs)
+    /// <summary>A success shows which tasks have failed alone before it. The caller holds the lock.</summary>
+    private void NoteSuccess(RecentAttempts? service, bool isAtHost, long endMs, long quarterMs)
     {
-        foreach (var task in tasks)
+        foreach (var task in service?.NoteSuccess(endMs, quarterMs) ?? [])
         {
-            if (_notes.TryGetValue(task, out var notes) && notes.IsComparedWithHost == isAtHost)
-                _notes[task] = notes with { FirstAloneMs = notes.FirstAloneMs ?? successMs, WasLastAlone = true };
+            // A task without notes has ended since it failed.
+            if (!_notes.TryGetValue(task, out var notes) || notes.IsComparedWithHost != isAtHost)
+                continue;
+            var isInSpell = notes.WasLastTakenRetry && service!.NoteRetryFailedAlone(endMs, 4 * quarterMs);
+            _notes[task] = notes with
+            {
+                FirstAloneMs = notes.FirstAloneMs ?? endMs,
+                WasLastAlone = true,
+                TakenRetriesAlone = notes.TakenRetriesAlone + (notes.WasLastTakenRetry ? 1 : 0),
+                IsInSpell = isInSpell,
+            };
         }
     }
 
@@ -243,6 +262,15 @@ internal readonly record struct RetryNotes
     public long? FirstAloneMs { get; init; }
 
     public bool WasLastAlone { get; init; }
+
+    /// <summary>Whether its last attempt was a retry that the service has taken and failed.</summary>
+    public bool WasLastTakenRetry { get; init; }
+
+    /// <summary>How many such retries of this run have failed alone.</summary>
+    public int TakenRetriesAlone { get; init; }
+
+    /// <summary>Whether such retries kept failing alone at its service when it last failed alone.</summary>
+    public bool IsInSpell { get; init; }
 
     /// <summary>Whether the other runs are those of its whole host, because its endpoint has had none.</summary>
     public bool IsComparedWithHost { get; init; }
