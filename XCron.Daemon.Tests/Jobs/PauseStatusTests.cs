@@ -64,6 +64,27 @@ internal sealed class PauseStatusTests
     }
 
     [Test]
+    public async Task Paused_orders_are_at_risk_only_if_the_resume_does_not_send_them(
+        [Values] bool hasDeadline, [Values] bool hasAttempt, [Values("", """, "until": "+30h" """)] string until)
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.BadGateway);
+        await _world.CreateAsync("order/1/cancel", "+2s", hasDeadline ? """ "deadline": "1h" """ : "");
+        await _world.PassAsync(hasAttempt ? 2.5 : 0);
+        await _world.DoAsync("pauseTask", $$"""{"name": "order/1/cancel" {{until}} }""");
+        await SkipAsync(minutes: 25 * 60);
+        var problem = (await FindAsync("problems", "runs_paused")).Single();
+        var attempts = _world.Calls.Count;
+
+        await _world.DoAsync("resumeTask", """{"name": "order/1/cancel"}""");
+        await _world.PassAsync(3);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(attempts > 0, Is.EqualTo(hasAttempt));
+        Assert.That(problem.TryGetProperty("at_risk", out var atRisk), Is.EqualTo(hasDeadline), $"{atRisk}");
+        Assert.That(_world.Calls.Count > attempts, Is.EqualTo(!hasDeadline));
+    }
+
+    [Test]
     public async Task The_advice_for_a_paused_sale_resumes_its_ends_too_and_nothing_else([Values(1, 8)] int items)
     {
         await _world.CreateAsync("sale/99/end", "+3h", Price);

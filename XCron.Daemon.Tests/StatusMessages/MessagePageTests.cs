@@ -80,6 +80,13 @@ internal sealed class MessagePageTests
             new(NightMs + (239 * HourMs)), Timezone = "Asia/Shanghai", Total = 10, Done = 3, StartTime = new(NightMs),
     };
 
+    private static readonly FailureCause[] SeveralCauses =
+    [
+        new() { Count = 10, Error = "HTTP 500", ErrorKind = "http_500", Endpoint = "http://shop/orders/*/cancel" },
+        new() { Count = 3, Error = "connection refused", ErrorKind = "connection", Endpoint = "http://bank/refund" },
+        new() { Count = 1, Error = "HTTP 404", ErrorKind = "http_404" },
+    ];
+
     private static readonly Finding Retrying =
         Of("runs_retrying", "HTTP 404", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" };
 
@@ -125,9 +132,11 @@ internal sealed class MessagePageTests
         Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Sparing = true },
         OfFamily("tasks_failing", "retry_all", "retry") with { Run = Runs[1], Error = "HTTP 500" },
         Retrying with { ServiceWorks = true }, Retrying with { ServiceWorks = true, CatchingUp = true },
-        Retrying with { UrlChanged = true },
+        Retrying with { UrlChanged = true }, Retrying with { Count = 14, Causes = SeveralCauses },
+        OfFamily("tasks_failing", "retry_all", "retry") with { Count = 16, Causes = SeveralCauses, OtherCauses = 2 },
         Paused, Paused with { Until = new(NightMs + HourMs) },
-        Paused with { Until = new(NightMs + HourMs), RunningOut = true },
+        Paused with { Until = new(NightMs + HourMs), RunningOut = true, AtRisk = 2 },
+        Paused with { RunningOut = true, AtRisk = 1 },
         Paused with { PausedWithOthers = true, PauseTime = new(NightMs - HourMs), RunningOut = true },
         OfFamily("runs_expired", "dismiss_all", "dismiss"),
         Paused with { RunningOut = true, Detail = "restore" },
@@ -138,6 +147,7 @@ internal sealed class MessagePageTests
         Of("queue_backlog", "max_per_host", "prices") with { Until = null },
         Of("queue_backlog", "max_concurrent", "prices") with { RunningOut = true, Count = 600, AtRisk = 240 },
         Of("queue_backlog", "max_concurrent", "prices") with { RunningOut = true },
+        Of("queue_backlog", "max_concurrent", "reports") with { RunningOut = true, AtRisk = 1, Stalled = true },
         Of("retry_failed", name: "pay/transfer") with { Run = Runs[^1] },
         Of("history_short", "max_bytes"), Of("history_short", "keep"),
         Of("tasks_failing") with { Rest = true }, Of("failures_dropped"), Of("restore_unfinished"),

@@ -11,6 +11,13 @@ internal static class EndpointUrl
     public static string Of(ReadOnlySpan<byte> url) =>
         Encoding.UTF8.GetString(Write(url, stackalloc byte[Family.MaxBytes]));
 
+    /// <summary>The scheme, the host and the port of an endpoint.</summary>
+    public static string OriginOf(string endpoint)
+    {
+        var host = endpoint.IndexOf("//", StringComparison.Ordinal) is >= 0 and var slashes ? slashes + 2 : 0;
+        return endpoint.IndexOf('/', host) is >= 0 and var path ? endpoint[..path] : endpoint;
+    }
+
     /// <summary>The hash of the endpoint. It is stored, so it must be the same in every process.</summary>
     public static uint HashOf(ReadOnlySpan<byte> url) => Hash(Write(url, stackalloc byte[Family.MaxBytes]));
 

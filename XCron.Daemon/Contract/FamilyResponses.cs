@@ -41,6 +41,12 @@ internal sealed record FamilyResponse
     [Description(ResponseTexts.ErrorText)]
     public string? ErrorText { get; init; }
 
+    [Description("Up to five causes of the failing tasks, the largest first.")]
+    public IReadOnlyList<FailureCause>? Causes { get; init; }
+
+    [Description(FailureCause.OthersDescription)]
+    public long OtherCauses { get; init; }
+
     [Description("If only one task matches: its id.")]
     public string? TaskId { get; init; }
 

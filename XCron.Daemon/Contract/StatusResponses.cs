@@ -49,11 +49,18 @@ internal sealed record Finding : IExplained
     [Description("Whether it only counts what the other items of its kind have no place for.")]
     public bool Rest { get; init; }
 
-    [Description("For tasks and families: why the latest attempt failed, or why the run was skipped.")]
+    [Description("For tasks and families: why the latest attempt failed, or why the run was skipped. It is left out "
+        + "if there are several causes.")]
     public string? Error { get; init; }
 
     [Description(ResponseTexts.ErrorText)]
     public string? ErrorText { get; init; }
+
+    [Description("For runs that have failed or are retrying: up to five causes, the largest first.")]
+    public IReadOnlyList<FailureCause>? Causes { get; init; }
+
+    [Description(FailureCause.OthersDescription)]
+    public long OtherCauses { get; init; }
 
     [Description("For runs_retrying: whether xcron holds retries back, to spare the service.")]
     public bool Sparing { get; init; }
@@ -73,14 +80,19 @@ internal sealed record Finding : IExplained
     [Description("For runs_paused: when they were paused, if one call has paused them all.")]
     public Moment? PauseTime { get; init; }
 
-    [Description("For runs_paused: whether their retry.for or deadline is in danger. For queue_backlog: "
-        + "whether runs will miss their deadline.")]
+    [Description("For runs_paused: whether they have waited for too long, or their deadline is in danger. For "
+        + "queue_backlog: whether runs will miss their deadline.")]
     public bool RunningOut { get; init; }
 
-    [Description("For queue_backlog: about how many runs will miss their deadline at the recent rate.")]
+    [Description("For queue_backlog: about how many runs will miss their deadline at the recent rate. For "
+        + "runs_paused: how many have a deadline that is in danger.")]
     public long AtRisk { get; init; }
 
-    [Description("For runs that were not sent before their deadline: the queue of the latest one.")]
+    [Description("For queue_backlog: whether all slots are taken, and xcron cannot tell when one will be free. The "
+        + "runs in at_risk may then still be in time.")]
+    public bool Stalled { get; init; }
+
+    [Description("For runs that were not sent before their deadline: their queue, if all have the same.")]
     public string? Queue { get; init; }
 
     [Description("For link_broken: the node that cannot be reached.")]
@@ -140,6 +152,29 @@ internal sealed record Finding : IExplained
 
     /// <summary>For calendar_ending: whether it has no weekdays, so that its tasks stop. Null if unknown.</summary>
     internal bool? StopsTasks { get; init; }
+}
+
+/// <summary>The failures of a group that have one kind of error at one endpoint.</summary>
+[Schema("FailureCause")]
+internal sealed record FailureCause
+{
+    public const string OthersDescription = "How many have a cause that is not listed in causes.";
+
+    [Description("The error of the latest of them.")]
+    public required string Error { get; init; }
+
+    [Description(ResponseTexts.ErrorKind)]
+    public required string ErrorKind { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
+    [Description("Their URL, without its query and with * for ids. Over three paths of a host count as one, /*. "
+        + "It is left out if their tasks have got another URL since.")]
+    public string? Endpoint { get; init; }
+
+    [Description("How many tasks have this cause.")]
+    public required long Count { get; init; }
 }
 
 /// <summary>What to do about a problem.</summary>
@@ -308,12 +343,12 @@ internal static class FindingKinds
     public const string PredecessorMissing = "predecessor_missing";
 
     /// <summary>
-    /// For one task or one family: with name, tasks, count, since, error and run. If all tasks of a family may be
-    /// retried at once, the beginning of their names is the detail.
+    /// For one task or one family: with name, tasks, count, since, error and run. A family with several causes has
+    /// no error and no run. If all its tasks may be retried at once, the beginning of their names is the detail.
     /// </summary>
     public const string TasksFailing = "tasks_failing";
 
-    /// <summary>With the family as name, count, since, tasks, endpoint, and the last error as detail.</summary>
+    /// <summary>With the family as name, count, since, tasks, causes, endpoint, and the last error as detail.</summary>
     public const string RunsRetrying = "runs_retrying";
 
     /// <summary>With family, count, since, tasks, and restore or queue as detail. A problem or a notice.</summary>

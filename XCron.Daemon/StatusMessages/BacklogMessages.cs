@@ -11,12 +11,17 @@ internal static class BacklogMessages
     {
         var name = found.Name;
         var runs = InWords.Count(found.Count, "run waits", "runs wait");
-        Wording title = found is { RunningOut: true, AtRisk: > 0 }
-            ? new(
+        Wording title = found switch
+        {
+            { RunningOut: true, AtRisk: > 0, Stalled: true } => new(
+                $"{runs} in queue {name}, and {InWords.Count(found.AtRisk, "may miss its", "may miss their")} deadline",
+                $"队列 {name} 中有 {found.Count} 次执行在等待，其中 {found.AtRisk} 次可能错过最晚开始时间"),
+            { RunningOut: true, AtRisk: > 0 } => new(
                 $"{runs} in queue {name}, and about {InWords.Count(found.AtRisk, "will miss its", "will miss their")} "
                     + "deadline",
-                $"队列 {name} 中有 {found.Count} 次执行在等待，其中约 {found.AtRisk} 次将错过最晚开始时间")
-            : new($"{runs} in queue {name}", $"队列 {name} 中有 {found.Count} 次执行在等待");
+                $"队列 {name} 中有 {found.Count} 次执行在等待，其中约 {found.AtRisk} 次将错过最晚开始时间"),
+            _ => new($"{runs} in queue {name}", $"队列 {name} 中有 {found.Count} 次执行在等待"),
+        };
         var since = InWords.Time(found.Since!.Value.UnixMs, zone);
 
         // The finding still says that time is running out, but the latest forecast has no run at risk.
@@ -45,6 +50,14 @@ internal static class BacklogMessages
 
     private static Wording ForecastOf(Finding found, Zone zone)
     {
+        if (found.Stalled)
+        {
+            return new(
+                "All slots of the queue are taken, and xcron cannot tell when one will be free. Check the runs in "
+                    + "progress.",
+                "队列的并发名额已全部占用，xcron 无法估计何时会空出。请检查正在进行的执行。");
+        }
+
         if (found.Until is not { } until)
             return new("xcron cannot tell yet when the last one will be sent.", "xcron 暂时无法估计积压何时结束。");
         var end = InWords.TimeInZone(until.UnixMs, zone);

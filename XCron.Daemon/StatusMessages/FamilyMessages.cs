@@ -36,11 +36,23 @@ internal static class FamilyMessages
         return new($"Runs of {NameOf(found).English} {english}", $"{NameOf(found).Chinese}的执行{chinese}");
     }
 
-    /// <summary>The latest failure is the example. It also has the advice, unless all may be retried at once.</summary>
+    /// <summary>
+    /// If all failures have one cause, the latest is the example. It also has the advice, unless all may be retried at
+    /// once.
+    /// </summary>
     public static Message OfFailed(Finding found)
     {
-        var error = PlainText.Of(found.Error ?? "").TrimEnd('.');
         var title = AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count);
+        if (CauseMessages.OfSeveral(found) is { } causes)
+        {
+            return new Message(title, causes).Advise(
+                NextActions.Inspect,
+                "xcron has stopped retrying. Look at each cause before you retry or dismiss all of them.",
+                "xcron 已停止重试。全部重试或全部忽略之前，请逐一查看各个原因。",
+                LookAt(found, "failed"));
+        }
+
+        var error = PlainText.Of(found.Error ?? "").TrimEnd('.');
         var latest = found.Run is null ? new Message(Wording.None, Wording.None) : RunMessages.Of(found.Run);
         var message = latest with
         {
@@ -95,7 +107,8 @@ internal static class FamilyMessages
         var message = new Message(
             TitleOf(found, "is retrying", "are retrying", "在重试中"),
             Wording.Sentences(
-                new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"), LastAttemptOf(found)));
+                new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"),
+                CauseMessages.OfSeveral(found) ?? LastAttemptOf(found)));
         if (found.CatchingUp)
         {
             return message.Advise(
@@ -115,6 +128,7 @@ internal static class FamilyMessages
                 "Most other calls to that service succeed, so check what is wrong with these runs, and how much time "
                     + "they have left.",
                 "对该服务的其他调用多数成功，请检查这些执行本身的问题，以及它们还剩多少时间。"),
+            { Causes.Count: > 1 } => new("Check each cause.", "请逐一检查各个原因。"),
             _ => new("Check that service.", "请检查该服务。"),
         };
         return message.Advise(
@@ -178,11 +192,20 @@ internal static class FamilyMessages
                 NextActions.Wait, "xcron sends them when the pause ends.", "暂停结束后，xcron 会发送这些执行。");
         }
 
-        Wording next = found.RunningOut
-            ? new(
-                "They have waited for long, and those whose deadline passes are not sent at the resume.",
-                "它们已等待很久，超过最晚开始时间的在恢复时不会发送。")
-            : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
+        var atRisk = InWords.Count(found.AtRisk, "run", "runs");
+        Wording next = found switch
+        {
+            { AtRisk: > 0, Until: not null } => new(
+                $"The pause outlasts the deadline of {atRisk}, which xcron will then not send.",
+                $"有 {found.AtRisk} 次执行的最晚开始时间早于暂停结束，届时 xcron 不会发送。"),
+            { AtRisk: > 0 } => new(
+                $"The deadline of {atRisk} is near or has passed, and xcron sends no run after its deadline.",
+                $"有 {found.AtRisk} 次执行已接近或超过最晚开始时间，超过之后 xcron 不会发送。"),
+            { RunningOut: true } => new(
+                "They have waited for a long time, and go on waiting until their tasks are resumed.",
+                "它们已等待很久。任务恢复之前，它们会一直等待。"),
+            _ => new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。"),
+        };
         var (action, advice, command) = AdviceForPaused(found, zone);
         return message.Advise(action, $"{next.English} {advice.English}", $"{next.Chinese}{advice.Chinese}", command);
     }

@@ -266,7 +266,7 @@ internal static class RunMessages
         };
     }
 
-    private static Wording ErrorOf(string error, int maxBytes) =>
+    public static Wording ErrorOf(string error, int maxBytes) =>
         new(Cut(AfterFailed(error), maxBytes), Cut(StoredErrors.InChinese(error), maxBytes));
 
     private static string Cut(string text, int maxBytes) => Utf8Text.CutVisibly(PlainText.Of(text), maxBytes);

@@ -32,7 +32,7 @@ internal static class FamilyTable
                 Words.Number(family.Tasks),
                 family.Failing == 0 ? Words.Nothing : Styled.Red(Words.Number(family.Failing)),
                 cli.Cell(family.NextRunTime),
-                family.Error);
+                ErrorsOf(family));
         }
 
         table.WriteTo(cli.Terminal);
@@ -47,4 +47,9 @@ internal static class FamilyTable
             rest == 0 ? null : $"Other families have {Words.Count(rest, "task")}.",
             $"For the tasks of a family: xcron list {option} 'NAME'")));
     }
+
+    private static string? ErrorsOf(FamilyResponse family) => family.Causes is { Count: > 1 } causes
+        ? string.Join("; ", causes.Select(static cause => $"{Words.Number(cause.Count)} × {cause.Error}"))
+            + (family.OtherCauses > 0 ? "; …" : "")
+        : family.Error;
 }

@@ -4,7 +4,8 @@ namespace XCron.Daemon.Node.Overview;
 /// <param name="TimeMs">Identifies the pause. 0 if it is unknown, or if no person has made it.</param>
 /// <param name="UntilMs">When xcron ends the pause. 0 for never.</param>
 /// <param name="Tasks">How many tasks the pause holds in all.</param>
-internal readonly record struct RunPause(long TimeMs, long UntilMs, int Tasks);
+/// <param name="EndangersDeadline">Whether the run may miss its deadline, and then is not sent.</param>
+internal readonly record struct RunPause(long TimeMs, long UntilMs, int Tasks, bool EndangersDeadline);
 
 /// <summary>
 /// Sums up the pauses of the due runs in one family. One call can pause the starts and the ends of a sale. If only the
@@ -27,8 +28,12 @@ internal sealed class PauseTally
     /// <summary>The time of the pause if all runs share one, and otherwise 0.</summary>
     public long OnlyPauseMs => _shared.Count == 1 && !_hasPauseOfOneTask ? _shared.Keys.Single() : 0;
 
+    /// <summary>How many of the runs may miss their deadline.</summary>
+    public long AtRisk { get; private set; }
+
     public void Add(RunPause pause)
     {
+        AtRisk += pause.EndangersDeadline ? 1 : 0;
         _lastEndMs = Math.Max(_lastEndMs, pause.UntilMs);
         _hasPauseWithoutEnd |= pause.UntilMs == 0;
         if (pause.Tasks > 1)
@@ -39,6 +44,7 @@ internal sealed class PauseTally
 
     public void Add(PauseTally other)
     {
+        AtRisk += other.AtRisk;
         _lastEndMs = Math.Max(_lastEndMs, other._lastEndMs);
         _hasPauseWithoutEnd |= other._hasPauseWithoutEnd;
         _hasPauseOfOneTask |= other._hasPauseOfOneTask;

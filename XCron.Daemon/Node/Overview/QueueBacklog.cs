@@ -24,6 +24,18 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// <summary>While other runs wait, retries with retry.for get this share of the turns.</summary>
     private const double ShareOfRetries = 1.0 / 8;
 
+    /// <summary>Before so many attempts have ended, nobody knows how long a usual one takes.</summary>
+    private const int EnoughEnds = 3;
+
+    /// <summary>
+    /// Until an attempt has ended, the rate is a guess: one long job says nothing about the run behind it. But if more
+    /// runs than this wait, they need time of their own, and a warning must not wait for a better rate.
+    /// </summary>
+    private const int MaxRunsWithoutGuess = 10;
+
+    private readonly long _sinceLastStartMs = Math.Max(0, nowMs - progress.LastStartMs);
+    private readonly long _running = queue.Running;
+
     // Null if the queue is paused, or the rate is not known.
     private readonly QueueRate? _rate = queue.Limits.IsPaused ? null : progress.Read(nowMs);
     private readonly List<FoundTask> _tasks = [];
@@ -36,6 +48,9 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     // All runs that need a turn. Unlike Count, this includes those that are not wanted, and retries that are not due.
     private long _waiting;
     private bool _hasRetryAtFailingService;
+
+    // The due runs that have nearly no time left.
+    private (long All, long Wanted) _urgent;
 
     public string Name => queue.Name;
 
@@ -67,7 +82,9 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// </summary>
     public bool HasSuspendedRuns { get; set; }
 
-    public double? PerSecond => _rate?.PerSecond;
+    /// <summary>Null if it is not known.</summary>
+    public double? PerSecond =>
+        _rate is { Ends: 0 } && IsFull && _waiting <= MaxRunsWithoutGuess ? null : _rate?.PerSecond;
 
     public bool ReachesItsRate => Limits.MaxPerSecond > 0 && !(PerSecond < ShareOfRate * Limits.MaxPerSecond);
 
@@ -75,7 +92,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// Whether the rate is good enough for a warning. The first long jobs may be slower than the others. But if they
     /// hang until a run has used half of its time, somebody must be told.
     /// </summary>
-    public bool IsRateTrusted => _rate is { } rate && (rate.HasEnoughEnds || ReachesItsRate || IsHalfOver);
+    public bool IsRateTrusted => _rate is { } rate && (rate.Ends >= EnoughEnds || ReachesItsRate || IsHalfOver);
 
     /// <summary>
     /// Whether runs will miss their deadline even at the full max_per_second, and half of their time is gone, as after
@@ -84,13 +101,21 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     public bool IsHopeless =>
         Limits is { MaxPerSecond: > 0, IsPaused: false } && IsHalfOver && CountAtRisk(Limits.MaxPerSecond).All > 0;
 
+    /// <summary>Whether a stall must be reported now, if the warning is to come before runs expire.</summary>
+    public bool IsStallUrgent => IsStalled && _urgent.All > 0;
+
+    /// <summary>Whether all depends on when a stall ends, so that the rate says nothing.</summary>
+    public bool DependsOnStall => IsStallUrgent || (IsStalled && _rate is not { Ends: > 0 });
+
     /// <summary>When all runs that wait now will have started. Null if unknown, as while most fail.</summary>
     public long? EndMs
     {
         get
         {
-            var remainingMs = _rate is { IsTroubled: true } ? null : 1000 * _waiting / PerSecond;
-            return remainingMs is > 0 and < MaxForecastMs ? nowMs + (long)remainingMs.Value : null;
+            if (_rate is { IsTroubled: true } || DependsOnStall || PerSecond is not { } perSecond)
+                return null;
+            var remainingMs = 1000 * (_waiting - TurnsUnderWay(perSecond)) / perSecond;
+            return remainingMs is > 0 and < MaxForecastMs ? nowMs + (long)remainingMs : null;
         }
     }
 
@@ -112,6 +137,16 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// </summary>
     public bool HasLasted { get; set; }
 
+    private long LateAfterMs => nowMs - lateByMs;
+
+    private bool IsFull => Limits is { MaxConcurrent: > 0, IsPaused: false } && _running >= Limits.MaxConcurrent;
+
+    /// <summary>
+    /// Whether all slots are taken, and no run has started for late_after although the rate says that one should have.
+    /// </summary>
+    private bool IsStalled => IsFull && _sinceLastStartMs >= LateAfterMs
+        && (_rate is not { Ends: > 0 } rate || TurnsUnderWay(rate.PerSecond) >= 1);
+
     private bool IsHalfOver => _groups.Keys.Any(static group => group.AgeMs >= group.LeftMs);
 
     /// <summary>Adds a due run, or a retry. One that is not due yet needs a turn too, but does not wait.</summary>
@@ -122,11 +157,14 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
         var ageMs = run.UsesBudget ? 0 : RoundDuration(Math.Max(0, nowMs - run.SinceMs));
         var leftMs = RoundDuration(Math.Max(0, run.DeadlineMs - nowMs));
         ref var group = ref CollectionsMarshal.GetValueRefOrAddDefault(groups, (ageMs, leftMs), out _);
+        var urgent = run.SinceMs <= nowMs && IsUrgent(leftMs, task.Definition.DeadlineMs) ? 1 : 0;
         group.All++;
+        _urgent.All += urgent;
         if (!isWanted)
             return;
 
         group.Wanted++;
+        _urgent.Wanted += urgent;
         HasDeadlines |= run.DeadlineMs != long.MaxValue;
         if (run.SinceMs > nowMs)
             return;
@@ -150,14 +188,27 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// <summary>
     /// Returns how many runs will miss their deadline at the recent rate, or null if that rate is not known. For
     /// example, a queue starts 2 runs a second, and 100 runs of the same age have 30 seconds left. If 10 older runs
-    /// start first, 50 of the 100 start in time, and 50 are at risk.
+    /// start first, 50 of the 100 start in time, and 50 are at risk. In a stall, the urgent runs are at risk anyway.
     /// </summary>
     public (long All, long Wanted)? CountAtRisk()
     {
         if (_waiting == 0)
             return (0, 0);
-        return PerSecond is { } perSecond ? CountAtRisk(perSecond) : null;
+
+        (long All, long Wanted)? forecast = PerSecond is { } perSecond ? CountAtRisk(perSecond) : null;
+        return IsStallUrgent && _urgent.All > (forecast?.All ?? 0) ? _urgent : forecast;
     }
+
+    /// <summary>A run is urgent in its last tenth or its last late_after, but never in its first half.</summary>
+    private bool IsUrgent(long leftMs, long deadlineMs) =>
+        leftMs <= Math.Min(deadlineMs / 2, Math.Max(deadlineMs / 10, LateAfterMs));
+
+    /// <summary>
+    /// The part of the next turns that the attempts in progress have done. If jobs take ten minutes, and one has run
+    /// for nine, that is 0.9, and the next run starts in a minute.
+    /// </summary>
+    private double TurnsUnderWay(double perSecond) =>
+        Math.Min(Math.Max(1, _running), perSecond * _sinceLastStartMs / 1000);
 
     private (long All, long Wanted) CountAtRisk(double perSecond)
     {
@@ -169,7 +220,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
 
     /// <param name="share">The share of the turns that these runs get while their rivals wait too.</param>
     /// <param name="rivals">How many runs of the other kind wait.</param>
-    private static (double All, double Wanted) CountAtRisk(
+    private (double All, double Wanted) CountAtRisk(
         Dictionary<(long AgeMs, long LeftMs), (long All, long Wanted)> groups, double perSecond, double share,
         long rivals)
     {
@@ -183,7 +234,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
             var expired = 0.0;
             foreach (var ((_, leftMs), runs) in sameAge.Where(static one => one.Key.LeftMs < MaxForecastMs))
             {
-                var turns = perSecond * leftMs / 1000;
+                var turns = leftMs == 0 ? 0 : Math.Floor(TurnsUnderWay(perSecond) + (perSecond * leftMs / 1000));
                 var turnsInTime = Math.Max(share * turns, turns - rivals) - ahead;
                 var lateShare = 1 - Math.Clamp(turnsInTime / together, 0, 1);
                 expired += lateShare * runs.All;

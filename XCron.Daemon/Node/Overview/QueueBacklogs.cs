@@ -80,7 +80,7 @@ internal sealed class QueueBacklogs
             if (former.Limits == limits)
                 continue;
             var resumedMs = former.Limits.IsPaused ? NowMs : former.ResumedMs;
-            _progress[queue.Name] = new(limits, resumedMs);
+            _progress[queue.Name] = new(limits, resumedMs, beganMs: NowMs);
         }
 
         foreach (var (name, _) in _progress)
@@ -90,8 +90,9 @@ internal sealed class QueueBacklogs
         }
     }
 
-    private QueueProgress ProgressOf(TaskQueue queue) =>
-        _progress.GetOrAdd(queue.Name, static (_, limits) => new(limits, resumedMs: 0), queue.Limits);
+    private QueueProgress ProgressOf(TaskQueue queue) => _progress.TryGetValue(queue.Name, out var progress)
+        ? progress
+        : _progress.GetOrAdd(queue.Name, new QueueProgress(queue.Limits, resumedMs: 0, beganMs: NowMs));
 
     private QueueBacklog[] Search(BacklogQuery query)
     {
@@ -194,7 +195,8 @@ internal sealed class QueueBacklogs
     {
         var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
         var hasHeld = _time.GetElapsedTime(differsSince) >= lateAfter;
-        var mayChange = isAtRisk ? (hasHeld && backlog.IsRateTrusted) || backlog.IsHopeless : hasHeld;
+        var cannotWait = backlog.IsHopeless || backlog.IsStallUrgent;
+        var mayChange = isAtRisk ? (hasHeld && backlog.IsRateTrusted) || cannotWait : hasHeld;
         return isAtRisk == verdict.IsRunningOut || mayChange
             ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
             : verdict with { DiffersSince = differsSince };

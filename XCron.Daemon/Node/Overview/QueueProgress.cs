@@ -10,7 +10,8 @@ namespace XCron.Daemon.Node.Overview;
 /// </summary>
 /// <param name="limits">The limits under which the rate is measured. New limits need a new instance.</param>
 /// <param name="resumedMs">When the queue's last pause ended, or 0.</param>
-internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
+/// <param name="beganMs">When the measurement begins.</param>
+internal sealed class QueueProgress(QueueLimits limits, long resumedMs, long beganMs)
 {
     private const int MaxSamples = 16;
     private const long MinSampleMs = 1000;
@@ -21,14 +22,11 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     /// </summary>
     private const int SamplesPerWave = 4;
 
-    /// <summary>Before so many attempts have ended, nobody knows how long a usual one takes.</summary>
-    private const int EnoughEnds = 3;
-
     private readonly Lock _lock = new();
 
     // The oldest sample comes first. Only the newest sample gets further steps.
     private readonly List<Sample> _samples = [];
-    private long _lastStartMs;
+    private long _lastStartMs = beganMs;
     private long _lastEndMs;
 
     // How many attempts have ended since the measurement began.
@@ -37,6 +35,16 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     public QueueLimits Limits => limits;
 
     public long ResumedMs => resumedMs;
+
+    /// <summary>When the latest attempt started. Before the first one, when the measurement began.</summary>
+    public long LastStartMs
+    {
+        get
+        {
+            lock (_lock)
+                return _lastStartMs;
+        }
+    }
 
     /// <summary>A queue with due runs leaves all its slots free for less than this.</summary>
     private double MaxGapMs => (5 * MinSampleMs) + (limits.MaxPerSecond > 0 ? 1000 / limits.MaxPerSecond : 0);
@@ -114,7 +122,7 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
             var perSecond = Math.Max(0, 1000 * perMs);
             return new(
                 limits.MaxPerSecond > 0 ? Math.Min(perSecond, limits.MaxPerSecond) : perSecond,
-                HasEnoughEnds: _ends >= EnoughEnds,
+                Ends: _ends,
                 IsTroubled: newest.IsTroubled || isTroubleUsual);
         }
     }
@@ -131,6 +139,6 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
 }
 
 /// <param name="PerSecond">By how many runs the backlog shrinks in a second.</param>
-/// <param name="HasEnoughEnds">If false, the rate only assumes that all attempts take as long as the first.</param>
+/// <param name="Ends">How many attempts have ended. With none, the rate assumes that the first ones end now.</param>
 /// <param name="IsTroubled">Whether the rate is low because most attempts fail.</param>
-internal readonly record struct QueueRate(double PerSecond, bool HasEnoughEnds, bool IsTroubled);
+internal readonly record struct QueueRate(double PerSecond, long Ends, bool IsTroubled);

@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -86,6 +87,9 @@ internal sealed class UndoneFamily(bool isProblem)
     // the latest is the best.
     private (bool HasEnded, bool CanBeSent, bool IsAtPresentUrl, long EndMs) _exampleRank = (false, false, false, -1);
 
+    // The queue of all runs so far. Null before the first run, and empty if they have none or different ones.
+    private string? _queue;
+
     // The earliest RetryDueMs of the runs.
     private long _retryDueMs = long.MaxValue;
 
@@ -115,6 +119,12 @@ internal sealed class UndoneFamily(bool isProblem)
 
     /// <summary>Only for <see cref="Undone.Paused"/>.</summary>
     public PauseTally Pauses { get; } = new();
+
+    /// <summary>Why the runs have failed. Skipped runs have no cause.</summary>
+    public CauseTally Causes { get; } = new();
+
+    /// <summary>Null unless all runs have the same queue.</summary>
+    public string? Queue => ResponseValue.OrNull(_queue ?? "");
 
     /// <summary>Only for <see cref="Undone.Retrying"/>.</summary>
     public bool HasOpenAlert { get; set; }
@@ -156,12 +166,18 @@ internal sealed class UndoneFamily(bool isProblem)
         Paused += run.IsPaused ? 1 : 0;
         if (run.Pause is { } pause)
             Pauses.Add(pause);
+        AddQueue(Encoding.UTF8.GetString(task.Definition.Queue));
+
+        var endpoint = EndpointUrl.Of(task.Definition.Utf8Url);
+        if (run.Last is { Status: not RunStatus.Skipped } last)
+            Causes.Add(last, run.IsLastAtFormerUrl || last.IsUrlChanged ? "" : endpoint);
+
         var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
         var rank = (HasEnded: !task.IsRunning, canBeSent, !run.IsLastAtFormerUrl, run.Last?.EndMs ?? 0);
         if (rank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = rank;
-            Example = (task.Id, run.Last, EndpointUrl.Of(task.Definition.Utf8Url));
+            Example = (task.Id, run.Last, endpoint);
         }
 
         if (_tasks.Count < MaxNamedTasks || run.Note is not null)
@@ -174,6 +190,9 @@ internal sealed class UndoneFamily(bool isProblem)
         Selected += other.Selected;
         Paused += other.Paused;
         Pauses.Add(other.Pauses);
+        Causes.Add(other.Causes);
+        if (other._queue is { } queue)
+            AddQueue(queue);
         if (other._exampleRank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = other._exampleRank;
@@ -195,6 +214,8 @@ internal sealed class UndoneFamily(bool isProblem)
         if (_tasks.Count > MaxNamedTasks)
             _tasks.RemoveAt(MaxNamedTasks);
     }
+
+    private void AddQueue(string queue) => _queue = _queue is null || _queue == queue ? queue : "";
 
     private void Add(long count, long sinceMs, long retryDueMs, UndoneTraits traits)
     {

@@ -91,19 +91,18 @@ internal sealed class UndoneRuns
     }
 
     /// <summary>
-    /// Whether a pause endangers a due run. Without an end, it does after half of the run's time. With an end, it does
-    /// only if that is too late.
+    /// Whether a pause may make a due run miss its deadline. Without an end, it may after half of that time. With an
+    /// end, it does only if that is too late.
     /// </summary>
-    private static bool IsRunningOut(UnsentRun unsent, long untilMs, long nowMs)
-    {
-        var isHalfOver = unsent.RetryTime.IsHalfOverAt(nowMs) || unsent.Deadline.IsHalfOverAt(nowMs);
-        if (untilMs == 0)
-            return isHalfOver;
+    private static bool EndangersDeadline(UnsentRun unsent, long untilMs, long nowMs) =>
+        untilMs == 0 ? unsent.Deadline.IsHalfOverAt(nowMs) : unsent.Deadline.IsOverAt(Math.Max(untilMs, nowMs));
 
-        // A resume gives the run another attempt, so retry.for is just a measure of how long the run can wait.
-        var endMs = Math.Max(untilMs, nowMs);
-        return unsent.Deadline.IsOverAt(endMs) || (unsent.RetryTime.IsOverAt(endMs) && isHalfOver);
-    }
+    /// <summary>
+    /// A resume gives a run another attempt, so retry.for loses no run here. It is just a measure of how long the run
+    /// can wait.
+    /// </summary>
+    private static bool WaitsTooLong(UnsentRun unsent, long untilMs, long nowMs) =>
+        unsent.RetryTime.IsHalfOverAt(nowMs) && (untilMs == 0 || unsent.RetryTime.IsOverAt(Math.Max(untilMs, nowMs)));
 
     private static bool IsWanted(UndoneQuery query, in TaskFrame task)
     {
@@ -204,11 +203,12 @@ internal sealed class UndoneRuns
         var untilMs = record.Pause?.UntilMs ?? 0;
         var isByRestore = record.Pause?.By == TaskWords.PausedByRestore;
         var pauseMs = SharedPauses.TimeOf(record);
-        return new(unsent.SinceMs, IsProblem: isInForeignQueue || IsRunningOut(unsent, untilMs, nowMs))
+        var isAtRisk = EndangersDeadline(unsent, untilMs, nowMs);
+        return new(unsent.SinceMs, IsProblem: isInForeignQueue || isAtRisk || WaitsTooLong(unsent, untilMs, nowMs))
         {
             Last = unsent.Run?.LastAttempt,
             Note = ResponseValue.OrNull(record.Pause?.Note ?? ""),
-            Pause = new(pauseMs, untilMs, _tasks.Pauses.CountTasks(pauseMs)),
+            Pause = new(pauseMs, untilMs, _tasks.Pauses.CountTasks(pauseMs), isAtRisk),
             Traits = (isByRestore ? UndoneTraits.PausedByRestore : UndoneTraits.None)
                 | (isInForeignQueue ? UndoneTraits.InForeignQueue : UndoneTraits.None),
         };

@@ -122,6 +122,10 @@ interface Member {
   settings_differ?: string[]; backups?: MemberBackups;
 }
 
+interface FindingCauses {
+  error: string; error_kind: string; error_text?: string; endpoint?: string; count: number;
+}
+
 interface FindingTasks {
   task_id: string; name?: string; title?: string; detail?: string; since?: string;
 }
@@ -129,10 +133,11 @@ interface FindingTasks {
 interface Finding {
   kind: string; message?: string; parts?: MessageParts; next?: NextStep; actions?: NextStep[]; caused_by?: string;
   name?: string; family?: string; match?: string; rest?: boolean; error?: string; error_text?: string;
-  sparing?: boolean; service_works?: boolean; catching_up?: boolean; url_changed?: boolean;
-  paused_with_others?: boolean; pause_time?: string; running_out?: boolean; at_risk?: number; queue?: string;
-  peer?: string; endpoint?: string; detail?: string; since?: string; until?: string; expired?: boolean; count?: number;
-  more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+  causes?: FindingCauses[]; other_causes?: number; sparing?: boolean; service_works?: boolean; catching_up?: boolean;
+  url_changed?: boolean; paused_with_others?: boolean; pause_time?: string; running_out?: boolean; at_risk?: number;
+  stalled?: boolean; queue?: string; peer?: string; endpoint?: string; detail?: string; since?: string; until?: string;
+  expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime;
+  backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {
@@ -256,7 +261,8 @@ interface ListTasksAnswer {
 
 interface ListFamiliesAnswerFamilies {
   family: string; match?: string; tasks: number; states: Record<string, number>; failing: number; retrying?: number;
-  next_run_time: string | null; error?: string; error_text?: string; task_id?: string; name?: string;
+  next_run_time: string | null; error?: string; error_text?: string; causes?: FindingCauses[]; other_causes?: number;
+  task_id?: string; name?: string;
 }
 
 interface ListFamiliesAnswer {

@@ -201,6 +201,7 @@ function drawGroup({ key, subject, runs, latest }, after) {
         (isOne || !isOver(last))
           && drawAction(after, isOne ? text.action.retry : words.retryAll, () => repair(part => part.retryRuns(open))),
         drawAction(after, isOne ? text.action.dismiss : text.action.dismissAll, () => dismissEach(open)))),
+    last.answer && runs.length > 1 && h('p', { class: 'quiet' }, words.answerFor, linkTo(last, last.scheduled_time)),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },
       [...latest.values()].slice(0, NamesShown)

@@ -57,6 +57,15 @@ export const areMany = (list, few = 1) => Boolean(list?.other_tasks || list?.fam
 export const tasksOf = ({ family = '', match }) =>
   `/tasks?${match ? 'match' : 'family'}=${encodeURIComponent(match ?? family)}`;
 
+/**
+ * Each cause with its count. Empty unless there are several.
+ * @param {Pick<Finding, 'causes' | 'other_causes'>} group
+ */
+export const causesOf = ({ causes = [], other_causes: others }) => causes.length < 2 ? [] : [
+  ...causes.map(cause => `${number(cause.count)} × ${errorOf(cause)}`),
+  ...others ? [text.others(number(others))] : [],
+];
+
 /** @param {Families} list @param {number} rows @param {string} [search] What else the links ask for. */
 export function drawFamilies(list, rows, search = '') {
   const families = list?.families ?? [];
@@ -69,7 +78,7 @@ export function drawFamilies(list, rows, search = '') {
         }, family),
         retrying && h('span', { class: 'status retrying' }, text.now.tasks(number(retrying), text.outcome.retrying)),
         failing > 0 && h('span', { class: 'error' },
-          failing < tasks && text.families.failing(number(failing)), errorOf(about)),
+          failing < tasks && text.families.failing(number(failing)), causesOf(about).join('; ') || errorOf(about)),
         h('span', { class: 'end' }, time(next_run_time), !task_id && h('small', {}, text.tasks.count(number(tasks)))))),
     rest > 0 && h('li', {},
       h('a', { class: 'quiet', href: `/tasks?type=2${search}` }, text.families.rest(number(rest)))),

@@ -5,12 +5,13 @@ import { number } from '../core/language.js';
 import { askFirst, say } from '../core/notices.js';
 import { words } from '../texts/family-actions.js';
 import { chunks, firstOf } from './actions.js';
+import { causesOf } from './families.js';
 import { nameOf } from './runs.js';
 
 const TasksInOneCall = 1000;
 
-/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter */
-export async function askAndChange(action, filter) {
+/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter @param {Finding} found */
+export async function askAndChange(action, filter, found) {
   const { title, loss, button, done } = words[action];
 
   // A dismissal and a resume reach only what was shown. A retry is one call, which goes on without the page.
@@ -23,7 +24,7 @@ export async function askAndChange(action, filter) {
   const { choice, note } = await askFirst({
     title: title(number(plan.runs ?? plan.changed)),
     loss,
-    lines: firstOf(names, plan.changed),
+    lines: [...causesOf(found), ...firstOf(names, plan.changed)],
     warning,
     note: action === 'dismiss' ? words.note : undefined,
     action: button,

@@ -29,9 +29,9 @@ export const dismiss = (task, runs) => import('./dismissal.js').then(part => par
 /** @param {Run[]} runs */
 export const dismissEach = runs => import('./dismissal.js').then(part => part.dismissEach(runs)).catch(sayFailure);
 
-/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter */
-export const changeFamily = (action, filter) =>
-  import('./family-actions.js').then(part => part.askAndChange(action, filter)).catch(sayFailure);
+/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter @param {Finding} found */
+export const changeFamily = (action, filter, found) =>
+  import('./family-actions.js').then(part => part.askAndChange(action, filter, found)).catch(sayFailure);
 
 /** @param {(part: typeof import('./backfill.js')) => Promise<void>} action */
 export const backfill = action => import('./backfill.js').then(action).catch(sayFailure);

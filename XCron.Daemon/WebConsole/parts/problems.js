@@ -87,11 +87,13 @@ const drawTask = (task, kind, after) => h('li', { key: task.task_id },
       () => get('queryTask', { task_id: task.task_id }).then(known => resume([known])))));
 
 /** The actions that are about more than one run. @param {Finding} found @param {After} after */
-function drawButtons({ name = '', match, family = match, run, waits_for, backfill: stopped, actions = [] }, after) {
+function drawButtons(found, after) {
+  const { name = '', match, family = match, run, waits_for, backfill: stopped, actions = [] } = found;
   const isOfRun = !family && Boolean(run ?? waits_for ?? stopped?.run);
 
   /** @param {'retry' | 'dismiss' | 'resume'} action @param {string} label @param {ActionFilter} [filter] */
-  const forFamily = (action, label, filter) => filter && drawAction(after, label, () => changeFamily(action, filter));
+  const forFamily = (action, label, filter) =>
+    filter && drawAction(after, label, () => changeFamily(action, filter, found));
 
   const retryTask = () => repair(async part => part.retryTask(await get('queryTask', { task_id: run?.task_id })));
   return (may.operate ? actions : []).map(({ action, filter }) => {

@@ -319,6 +319,7 @@ export const chinese = {
     last: '，最近一次 ',
     at: '，时间为 ',
     scheduled: '，计划时间 ',
+    answerFor: '最近一次回应，对应任务 ',
     retryAll: '全部重试',
   },
 

@@ -329,6 +329,7 @@ export const english = {
     last: ', the last at ',
     at: ', at ',
     scheduled: ', scheduled for ',
+    answerFor: 'The latest answer, for ',
     retryAll: 'Retry all',
   },
 

@@ -92,6 +92,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         Until = Moment.OrNull(backlog.EndMs ?? 0),
         RunningOut = backlog.IsRunningOut,
         AtRisk = backlog.CountAtRisk()?.Wanted ?? 0,
+        Stalled = backlog.DependsOnStall,
         Tasks = backlog.Tasks,
         CausedBy = backlog is { IsRunningOut: true, IsExplainedByService: true } ? FindingKinds.RunsRetrying : null,
     };

@@ -46,7 +46,9 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         Rest = family.Name is null,
         Count = family.Count,
         Since = new Moment(family.SinceMs),
-        Error = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
+        Error = family.Causes.AreSeveral ? null : ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
+        Causes = family.Causes.Largest,
+        OtherCauses = family.Causes.Others,
         Tasks = family.Tasks,
     };
 
@@ -88,6 +90,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         {
             Detail = isByRestore ? TaskWords.PausedByRestore : null,
             Until = Moment.OrNull(pauses.UntilMs),
+            AtRisk = pauses.AtRisk,
             MatchSelectsSame = family.MatchSelectsSame,
             PausedWithOthers = pauses.HoldFurtherTasks,
             PauseTime = Moment.OrNull(pauses.OnlyPauseMs),
@@ -111,7 +114,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found;
 
         var task = state.Tasks.Find(family.Example.Task);
-        found = found with { Queue = task?.Queue?.Name, MatchSelectsSame = family.MatchSelectsSame };
+        found = found with { Queue = family.Queue, MatchSelectsSame = family.MatchSelectsSame };
         if (family.Tasks.Count == 1 && task is not null)
             return AsTask(found, ExampleRunOf(task, family));
 
@@ -135,7 +138,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
         var run = state.Tasks.Find(family.Example.Task) is { } task ? FailedRunOf(task) : null;
         if (found.Error == RetryWindow.NeverSent)
-            found = found with { Queue = state.Tasks.Find(family.Example.Task)?.Queue?.Name };
+            found = found with { Queue = family.Queue };
         if (family.Count == 1)
             return AsTask(found, run);
 
@@ -145,7 +148,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         {
             // Beside a command, the detail is the beginning that all names share, such as "order/".
             Detail = retry?.Command is null ? null : ResponseValue.OrNull(family.Name!.Split('*')[0]),
-            Run = run,
+            Run = family.Causes.AreSeveral ? null : run,
             Actions = [.. new[] { retry, dismiss }.OfType<NextStep>()],
         };
     }

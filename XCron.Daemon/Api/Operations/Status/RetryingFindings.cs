@@ -55,7 +55,7 @@ internal sealed class RetryingFindings(StateAccess state, IRecentRuns recentRuns
         var works = !family.Traits.HasFlag(UndoneTraits.ServiceMayBeDown);
         return found with
         {
-            Detail = found.Error,
+            Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
             Endpoint = family.Example.Endpoint,
             UrlChanged = family.IsExampleAtFormerUrl,
             Sparing = family.AreRetriesHeldBack(state.NowMs),

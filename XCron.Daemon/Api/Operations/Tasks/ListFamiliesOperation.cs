@@ -105,10 +105,8 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
     /// <summary>The counts of one family.</summary>
     private sealed class Tally : IFamilyGroup<Tally>
     {
-        private const int MaxErrors = 20;
-
         private readonly Dictionary<string, long> _states = new(StringComparer.Ordinal);
-        private readonly Dictionary<string, long> _errors = new(StringComparer.Ordinal);
+        private readonly CauseTally _causes = new();
 
         // One task of the family. The response names it only if it is the only one.
         private (TaskId Id, string Name) _sample;
@@ -133,7 +131,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
                 return;
 
             _failing++;
-            CountError(failure.Error, 1);
+            _causes.Add(failure, failure.IsUrlChanged ? "" : EndpointUrl.Of(task.Definition.Utf8Url));
         }
 
         public void Add(Tally other)
@@ -145,8 +143,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             NoteNext(other._nextMs);
             foreach (var (state, count) in other._states)
                 CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _) += count;
-            foreach (var (error, count) in other._errors)
-                CountError(error, count);
+            _causes.Add(other._causes);
         }
 
         public FamilyResponse ToResponse(FamilyName name) => new()
@@ -158,7 +155,9 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             Failing = _failing,
             Retrying = _retrying,
             NextRunTime = Moment.OrNull(_nextMs),
-            Error = _failing == 0 ? null : _errors.MaxBy(static error => error.Value).Key,
+            Error = _causes.Largest?[0].Error,
+            Causes = _causes.Largest,
+            OtherCauses = _causes.Others,
             TaskId = _tasks == 1 ? _sample.Id.ToString() : null,
             Name = _tasks == 1 ? ResponseValue.OrNull(_sample.Name) : null,
         };
@@ -167,12 +166,6 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
         {
             if (nextMs != 0 && (_nextMs == 0 || nextMs < _nextMs))
                 _nextMs = nextMs;
-        }
-
-        private void CountError(string error, long count)
-        {
-            if (_errors.Count < MaxErrors || _errors.ContainsKey(error))
-                CollectionsMarshal.GetValueRefOrAddDefault(_errors, error, out _) += count;
         }
     }
 }
