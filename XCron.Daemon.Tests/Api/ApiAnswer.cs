@@ -14,6 +14,8 @@ internal sealed record ApiAnswer(int Status, IReadOnlyDictionary<string, string>
 
     public string Message => Envelope.GetProperty("message").GetString()!;
 
+    public string? Field => Envelope.TryGetProperty("field", out var path) ? path.GetString() : null;
+
     public JsonElement Data => Envelope.GetProperty("data");
 
     public override string ToString() => $"{Status} {Text}";

@@ -16,6 +16,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -113,7 +114,7 @@ internal sealed class ApiHost
 
     public long MaxTaskBytes { get; set; } = long.MaxValue;
 
-    private static ApiError Full => new(ApiCode.Overloaded, "tasks use too much memory. Nothing was written");
+    private static ApiError Full => new(ApiCode.Overloaded, NodeRefusals.MemoryFull(false, 2, 1, "this node"));
 
     /// <summary>Whose catching up was waited for.</summary>
     /// <summary>How often an answer waited until nobody starts an attempt of a deleted task.</summary>

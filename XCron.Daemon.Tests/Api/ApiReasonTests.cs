@@ -2,6 +2,7 @@ using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Text;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;
@@ -26,7 +27,9 @@ internal sealed class ApiReasonTests
 
     [Test]
     public void A_1050_that_states_no_reason_promises_nothing() =>
-        Assert.That(new ApiError(ApiCode.NoLeader, "nothing was written").Reason, Is.EqualTo("outcome_unknown"));
+        Assert.That(
+            new ApiError(ApiCode.NoLeader, Wording.Same("nothing was written")).Reason,
+            Is.EqualTo("outcome_unknown"));
 
     [Test]
     public void Earlier_writes_leave_an_unknown_outcome_unknown() => Assert.That(

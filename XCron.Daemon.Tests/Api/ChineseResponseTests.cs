@@ -19,6 +19,12 @@ internal sealed class ChineseResponseTests
     [TestCase("in_order", """{"in_order":true}""")]
     [TestCase("needs", """{"in_order":true,"done_within":60,"needs":["x"]}""")]
     [TestCase("tags", """{"tags":{"a:b":"c"}}""")]
+    [TestCase("tags", """{"tags":{"a":{}}}""")]
+    [TestCase("retry", """{"retry":[]}""")]
+    [TestCase("colour", """{"colour":1}""")]
+    [TestCase("if_exists", """{"if_exists":"replace"}""")]
+    [TestCase("renamed_from", """{"renamed_from":"x"}""")]
+    [TestCase("in_order", """{"type":2,"format":"+1h","in_order":true}""")]
     [TestCase("queue", """{"queue":"x"}""")]
     [TestCase("calendar", """{"calendar":"x"}""")]
     [TestCase("end_at", """{"end_at":"1000000000"}""")]
@@ -42,7 +48,7 @@ internal sealed class ChineseResponseTests
             Assert.That((chinese.Code, chinese.Reason), Is.EqualTo((english.Code, english.Reason)));
             Assert.That(english.Message, Does.Match(EnglishWords).And.Not.Contain("«"));
             Assert.That(chinese.Message, Does.Not.Match(EnglishWords));
-            Assert.That(chinese.Envelope.GetProperty("field").GetString(), Is.EqualTo(field));
+            Assert.That((english.Field, chinese.Field), Is.EqualTo((field, field)));
             Assert.That(chinese.Envelope.GetProperty("form_message").GetString(), Does.Contain($"«{field}»"));
         }
     }

@@ -6,6 +6,7 @@ using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.State;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -55,7 +56,7 @@ internal sealed class RunFailedEndpointTests
     public async Task With_full_memory_a_task_gets_one_open_run_and_the_others_wait_for_it()
     {
         await FailAsync("a", "http://a.test/x", "pay", times: 2);
-        _host.NoMemory = new ApiError(ApiCode.Overloaded, "full");
+        _host.NoMemory = new ApiError(ApiCode.Overloaded, Wording.Same("full"));
 
         var answer = _host.PostAsync(Call, """{"queue":"pay"}""");
         Assert.That((_state.FindByName("a")!.Runs.Count, answer.IsCompleted), Is.EqualTo((1, false)));

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Input;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -11,7 +12,8 @@ internal sealed class ShortOfMemoryTests
     private const string Create =
         """{"type":2,"format":"+1h","name":"pay","callback":{"url":"http://a.test/x","body":{"a":1}}}""";
 
-    private static readonly ApiError NoMemory = new(ApiCode.Overloaded, "no memory") { MayBeRepeatedCreate = true };
+    private static readonly ApiError NoMemory =
+        new(ApiCode.Overloaded, Wording.Same("no memory")) { MayBeRepeatedCreate = true };
 
     private ApiHost _host = null!;
 

@@ -13,6 +13,7 @@ using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Text;
 using XCron.Raft;
 using XCron.Raft.Tests.EndToEnd;
 
@@ -371,7 +372,8 @@ internal sealed class ApiClientTests
                 await context.Response.WriteAsJsonAsync(new { uuid = id, code = ApiCode.NoKey, message = "no issuer" });
                 break;
             case "reworded":
-                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority with { Text = "other words" });
+                await ResponseWriter.ErrorAsync(
+                    context, id, WriteOutcome.NoMajority with { Text = Wording.Same("other words") });
                 break;
             case "halfway":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority.AfterEarlierWrites());

@@ -64,7 +64,7 @@ internal sealed class FaultyReportTests
 
         Assert.That(error, Is.Null);
         Assert.That(report.Message, Is.EqualTo(string.Concat(Enumerable.Repeat(letter, kept))));
-        Assert.That(warnings.Single(), Does.StartWith("cut: message has"));
+        Assert.That(warnings.Single().English, Does.StartWith("cut: message has"));
     }
 
     [Test]
@@ -89,7 +89,7 @@ internal sealed class FaultyReportTests
             out var warnings);
 
         Assert.That((error?.Message, report.Message), Is.EqualTo(((string?)null, message)));
-        Assert.That(warnings.Single(), Does.Contain(warning));
+        Assert.That(warnings.Single().English, Does.Contain(warning));
     }
 
     [Test]

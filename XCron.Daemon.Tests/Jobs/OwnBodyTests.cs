@@ -7,6 +7,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
@@ -377,7 +378,8 @@ internal sealed class OwnBodyTests : IDisposable
         {
             Budget = new MemoryBudget
             {
-                RefuseGrowth = static bytes => bytes < 1000 ? null : new ApiError(ApiCode.Overloaded, "full"),
+                RefuseGrowth = static bytes =>
+                    bytes < 1000 ? null : new ApiError(ApiCode.Overloaded, Wording.Same("full")),
                 MaxTaskBytes = static () => 1000,
                 MaxMessageBytes = static () => 0,
             },

@@ -110,7 +110,7 @@ internal sealed class RunDetailsTests : IDisposable
 
         Assert.That(error, Is.Null);
         Assert.That((report.Worker, report.Log), Is.EqualTo((new string('机', worker), new string('尾', log))));
-        Assert.That(warnings, Has.Length.EqualTo(2).And.All.StartsWith("cut: "));
+        Assert.That(warnings.Select(static one => one.English), Has.Exactly(2).Items.And.All.StartsWith("cut: "));
     }
 
     [TestCase(Every10, "+a -b +c -d -e +f", "f e")]

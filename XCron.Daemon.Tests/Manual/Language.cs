@@ -37,9 +37,9 @@ internal sealed partial class Language(bool isChinese)
     /// <summary>What a field of a request can be. Empty for a field of a response.</summary>
     public string ValuesOf(Field field)
     {
-        if (field.Expected.English == "")
+        if (field.IsOfResponse)
             return "";
-        if (field.Expected == Field.OfTime("", "").Expected)
+        if (field.Holds == TextKind.Time)
             return Markdown("Must be a [time](../guides/api.md#times).");
 
         // The text for a form has the range of a duration in words, and not in seconds too.

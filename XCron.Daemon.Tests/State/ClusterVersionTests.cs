@@ -6,6 +6,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Upgrades;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -58,7 +59,8 @@ internal sealed class ClusterVersionTests
             },
         };
 
-        var error = await state.RefuseUntilUpgradedAsync(new Rule(ClusterVersion.V09), "this", CancellationToken.None);
+        var error = await state.RefuseUntilUpgradedAsync(
+            new Rule(ClusterVersion.V09), Wording.Same("this"), CancellationToken.None);
 
         Assert.That(error?.Reason, Is.EqualTo(reason));
     }

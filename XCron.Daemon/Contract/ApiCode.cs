@@ -77,6 +77,9 @@ internal sealed record ApiError(int Code, Wording Text, string? StatedReason = n
     /// <summary>The text in English.</summary>
     public string Message => Text.English;
 
+    /// <summary>The path of the field that is wrong, or null. By default the first one that the text marks.</summary>
+    public string? Field { get => field ?? Text.Field; init; }
+
     /// <summary>The stated reason, or else the default of the code, which is the first in its list.</summary>
     public string Reason => StatedReason ?? ApiReason.ByCode[Code][0];
 

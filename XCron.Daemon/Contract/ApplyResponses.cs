@@ -73,7 +73,10 @@ internal sealed record ApplyError
     public string? Reason { get; init; }
 
     [Description("What is wrong.")]
-    public required string Message { get; init; }
+    public required Wording Message { get; init; }
+
+    [Description("If an earlier item of the same array has this name: the position of that item.")]
+    public int? DuplicateOf { get; init; }
 }
 
 /// <summary>The data of changeTasks, also if it stopped before the end.</summary>

@@ -19,7 +19,7 @@ internal sealed record Envelope
     [Description("The error in words: in English, unless Accept-Language asks for Chinese.")]
     public string? Message { get; init; }
 
-    [Description("The path of the request's field that is wrong, such as callback.url, if there is one.")]
+    [Description(ResponseTexts.Field)]
     public string? Field { get; init; }
 
     [Description("The message for a form, if it differs. Replace each «path» of a field with your label.")]
@@ -52,6 +52,8 @@ internal static class ResponseTexts
         + "expired.";
     public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
     public const string Reason = "The error as a stable word for programs.";
+
+    public const string Field = "The path of the request's field that is wrong, such as callback.url, if there is one.";
 
     public const string ErrorKind = "The error as a stable word. For the response: http_ and the status, expect, "
         + "bad_response. For the connection: timeout, connection_refused, connection_reset, connection_closed, dns, "

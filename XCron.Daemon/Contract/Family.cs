@@ -12,8 +12,6 @@ internal static class Family
     /// <summary>Every list of runs keeps this much of a URL, so a run has the family of its task.</summary>
     public const int MaxBytes = 128;
 
-    public const string Expected = "a family as listFamilies shows it, such as order/*/cancel";
-
     private const int ShortestCode = 8;
     private const int UuidBytes = 36;
 

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Contract;
 
@@ -25,6 +26,9 @@ internal sealed record ImportResponse : ResponseWithWarnings
 
     [Description("The first lines that were rejected.")]
     public required IEnumerable<RejectedLine> Errors { get; init; }
+
+    [Description("Only if the import stopped early, or the file is cut off: the line at which it ended, and why.")]
+    public RejectedLine? Stop { get; init; }
 
     [Description("How many of the created tasks send a callback at once. Only with paused=false.")]
     public required long Overdue { get; init; }
@@ -105,7 +109,10 @@ internal sealed record RejectedLine
     public string? Reason { get; init; }
 
     [Description("What is wrong with it.")]
-    public required string Message { get; init; }
+    public required Wording Message { get; init; }
+
+    [Description("The path of the line's field that is wrong, such as callback.url, if there is one.")]
+    public string? Field { get; init; }
 
     [Description("Whether its name belongs to a periodic task, which replace=true would replace.")]
     public bool Replaceable { get; init; }

@@ -8,9 +8,6 @@ namespace XCron.Daemon.Contract;
 /// </summary>
 internal static class NamePattern
 {
-    public const string Expected =
-        "a pattern of 1 to 128 characters such as order/*/cancel, where * is any text without a /";
-
     public static bool Matches(string pattern, string name, string url = "") =>
         Matches(Encoding.UTF8.GetBytes(pattern), Encoding.UTF8.GetBytes(name.Length > 0 ? name : url));
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Contract;
 
@@ -45,7 +46,10 @@ internal sealed record CreateResult : ResponseWithWarnings
     public string? Reason { get; init; }
 
     [Description("What is wrong with the task.")]
-    public string? Message { get; init; }
+    public Wording? Message { get; init; }
+
+    [Description(ResponseTexts.Field)]
+    public string? Field { get; init; }
 
     [Description("The task's id.")]
     public string? TaskId { get; init; }

@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Definitions;
 
@@ -24,7 +25,7 @@ internal sealed class ApplyRequest
 
     private static readonly ObjectReader<ApplyRequest> Reader = new ObjectReader<ApplyRequest>()
         .Name(
-            new("set", FieldType.Text, Names.Expected)
+            new("set", TextKind.Name)
             {
                 Doc = "The name of the set that the tasks belong to.",
                 IsRequired = true,
@@ -32,19 +33,19 @@ internal sealed class ApplyRequest
             },
             static (request, name) => request.Set = name)
         .Add(
-            new("tasks", FieldType.Array, $"an array of at most {MaxTasks} periodic tasks with names")
+            new("tasks", FieldType.Array, FieldRefusals.PeriodicTasks(MaxTasks))
             {
                 Fields = static () => TaskItemFields,
             },
             ItemsReader(MaxTasks, static request => request.Tasks))
         .Add(
-            new("queues", FieldType.Array, $"an array of at most {QueueTable.MaxQueues} queues")
+            new("queues", FieldType.Array, FieldRefusals.Queues(QueueTable.MaxQueues))
             {
                 Fields = static () => QueueJson.Fields,
             },
             ItemsReader(QueueTable.MaxQueues, static request => request.Queues))
         .Add(
-            new("calendars", FieldType.Array, $"an array of at most {CalendarTable.MaxCalendars} calendars")
+            new("calendars", FieldType.Array, FieldRefusals.Calendars(CalendarTable.MaxCalendars))
             {
                 Fields = static () => CalendarItemFields,
             },
@@ -53,7 +54,7 @@ internal sealed class ApplyRequest
         .Flag("adopt", "Takes over listed tasks that belong to no set.", static (request, on) => request.Adopts = on)
         .Flag("dry_run", "Returns the changes without making them.", static (request, on) => request.IsDryRun = on)
         .Text(
-            new("plan", FieldType.Text, "the plan that a dry run of this request has returned")
+            new("plan", FieldType.Text, FieldRefusals.PlanOfRequest)
             {
                 Doc = "Changes nothing if somebody has created, edited or deleted an item since that dry run.",
             },
@@ -93,10 +94,7 @@ internal sealed class ApplyRequest
         {
             items.Add(json.SkipValue());
             if (items.Count > most)
-            {
-                json.Fail(ApiError.BadRequest(
-                    $"{table.Path(field)} has too many elements; must be {table.Expected(field)}"));
-            }
+                json.Fail(ApiError.BadRequest(FieldRefusals.TooManyElements(table.Path(field), table.Expected(field))));
         }
 
         return json.Error is null;

@@ -15,11 +15,10 @@ internal sealed class BodyField(string name, int number) : TaskField(
     protected override string DefaultText => "{}";
 
     /// <summary>Why the bytes are no <see cref="StoredBody"/>, or null. An import can give them as a string.</summary>
-    public static string? WhyNotStorable(ReadOnlyMemory<byte> body)
+    public static Wording? WhyNotStorable(ReadOnlyMemory<byte> body)
     {
-        const string NoBody = "does not hold a body";
         if (!StoredBody.IsText(body.Span) && body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{' or (byte)'[', ..])
-            return NoBody;
+            return ImportRefusals.NoBody;
         var reader = new Utf8JsonReader(body.Span, new JsonReaderOptions { MaxDepth = int.MaxValue });
         try
         {
@@ -27,7 +26,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
             {
                 if (reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray
                     && reader.CurrentDepth == StrictJson.MaxObjectDepth)
-                    return $"is nested deeper than {StrictJson.MaxObjectDepth}";
+                    return ImportRefusals.BodyTooDeep(StrictJson.MaxObjectDepth);
             }
 
             // This throws for a text with half of a surrogate pair.
@@ -36,7 +35,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException)
         {
-            return NoBody;
+            return ImportRefusals.NoBody;
         }
     }
 
@@ -120,7 +119,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
         var promised = type switch
         {
             "application/x-www-form-urlencoded" or "multipart/form-data" => ChangeWarnings.AForm,
-            [.., '/' or '+', 'x', 'm', 'l'] => "XML",
+            [.., '/' or '+', 'x', 'm', 'l'] => Wording.Same("XML"),
             _ => null,
         };
         return promised is null ? null : ChangeWarnings.OtherContentType(promised);
@@ -129,7 +128,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
 
 /// <summary>callback.text. It is stored in the place of the body, so in an update each replaces the other.</summary>
 internal sealed class BodyTextField(string name, BodyField body)
-    : TaskField(name, NotStored, FieldType.Text, "a string")
+    : TaskField(name, NotStored, FieldType.Text, FieldRefusals.AString)
 {
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {

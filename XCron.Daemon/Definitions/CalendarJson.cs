@@ -107,10 +107,10 @@ internal sealed class CalendarJson
 
     private static ObjectReader<CalendarJson> NewReader(string prefix) => new ObjectReader<CalendarJson>(prefix)
         .Name(
-            new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
+            new("name", TextKind.Name) { IsRequired = true, TakesNumber = true },
             static (read, name) => read.Calendar.Name = name)
         .Add(
-            new("weekdays", FieldType.Array, $"an array of \"{string.Join("\", \"", WeekdayNames)}\"")
+            new("weekdays", FieldType.Array, FieldRefusals.Weekdays(string.Join("\", \"", WeekdayNames)))
             {
                 Choices = WeekdayNames,
                 Doc = "The usual working days. By default Monday to Friday.",

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Definitions;
 
@@ -67,7 +69,7 @@ internal sealed class FieldGroup
             var field = _fields[position];
             task.MarkGiven(field);
             if (task.IsUpdate && field.NotInUpdate is { } why)
-                json.Fail(ApiError.BadRequest($"an update cannot change {field.Path}; {why}"));
+                json.Fail(ApiError.BadRequest(TaskRefusals.NotInUpdate(field.Path, why)));
             else if (json.IsNull && field.IsRequired)
                 json.Fail(CannotReset(field));
             else if (json.IsNull)
@@ -81,15 +83,14 @@ internal sealed class FieldGroup
 
     /// <summary>The client probably sends null for every unset field, so the error explains null.</summary>
     private static ApiError CannotReset(TaskField field) => ApiError.BadRequest(
-        $"{field.Path} is null; must be {field.Expected}. In an update, null resets a field, so leave out the fields "
-        + "that you do not want to change");
+        TaskRefusals.CannotReset(field.Path, field.Expected));
 
     private static FieldTable TableOf(string prefix, IEnumerable<TaskField> fields, FieldUse use) =>
         new(prefix, [.. fields.Select(field => field.Describe(use))]);
 }
 
 /// <summary>An object with fields of its own. They are stored like the other fields of the task.</summary>
-internal sealed class ObjectField(string name, string expected, params TaskField[] fields)
+internal sealed class ObjectField(string name, Wording expected, params TaskField[] fields)
     : TaskField(name, NotStored, FieldType.Object, expected)
 {
     public FieldGroup Group { get; } = new($"{name}.", fields);

@@ -1,6 +1,8 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Definitions;
 
@@ -10,8 +12,7 @@ namespace XCron.Daemon.Definitions;
 /// </summary>
 internal sealed class HolidayFiles
 {
-    public static readonly Field Field = new(
-        "holiday_cn", FieldType.Array, "an array of yearly files of holiday-cn, each an object with year and days")
+    public static readonly Field Field = new("holiday_cn", FieldType.Array, FieldRefusals.HolidayFiles)
     {
         Doc = "Adds the holidays and extra working days of China, and extends through to the last published year.",
         ValueType = FieldType.Object,
@@ -20,19 +21,17 @@ internal sealed class HolidayFiles
     private static readonly ObjectReader<YearFile> FileReader =
         new ObjectReader<YearFile>("holiday_cn.") { IsLenient = true }
             .Integer(
-                new("year", FieldType.Integer, $"an integer, {WorkCalendar.FirstYear} to {WorkCalendar.LastYear}")
+                new("year", FieldType.Integer, FieldRefusals.WholeNumber(WorkCalendar.FirstYear, WorkCalendar.LastYear))
                 {
                     IsRequired = true,
                 },
                 WorkCalendar.FirstYear, WorkCalendar.LastYear, static (file, year) => file.Year = year)
-            .Add(
-                new("days", FieldType.Array, "an array of objects with date and isOffDay") { IsRequired = true },
-                ReadDays);
+            .Add(new("days", FieldType.Array, FieldRefusals.Holidays) { IsRequired = true }, ReadDays);
 
     private static readonly ObjectReader<Day> DayReader =
         new ObjectReader<Day>("holiday_cn.days.") { IsLenient = true }
-            .Add(new("date", FieldType.Text, "a date such as \"2026-10-01\"") { IsRequired = true }, ReadDate)
-            .Add(new("isOffDay", FieldType.Boolean, "true or false") { IsRequired = true }, ReadIsOff);
+            .Add(new("date", FieldType.Text, FieldRefusals.Holiday) { IsRequired = true }, ReadDate)
+            .Add(new("isOffDay", FieldType.Boolean, FieldRefusals.Flag) { IsRequired = true }, ReadIsOff);
 
     private readonly SortedDictionary<int, Dictionary<DateOnly, bool>> _years = [];
 
@@ -47,12 +46,12 @@ internal sealed class HolidayFiles
     /// Warns if there are files but none is published, or names the first gap between the published years. For example,
     /// 2024 and 2027 give a warning about 2025.
     /// </summary>
-    public IEnumerable<string> Warnings => (_years.Count, Published) switch
+    public IEnumerable<Wording> Warnings => (_years.Count, Published) switch
     {
         (0, _) => [],
         (_, [var first, .., var last] published) => Enumerable.Range(first, last - first).Except(published).Take(1)
-            .Select(static year => $"holiday_cn has no days for {year}, so that year has no holidays."),
-        (_, []) => ["No year in holiday_cn is published yet, so the files add no holidays."],
+            .Select(static year => ChangeWarnings.YearWithoutHolidays(year)),
+        (_, []) => [ChangeWarnings.NoYearPublished],
         _ => [],
     };
 
@@ -79,7 +78,7 @@ internal sealed class HolidayFiles
                 continue;
             var isNew = file.Days.TryAdd(date, isOff);
             if (!isNew && file.Days[date] != isOff)
-                json.Fail(ApiError.BadRequest($"holiday_cn has {date:O} twice in one file; must be either off or not"));
+                json.Fail(ApiError.BadRequest(FieldRefusals.HolidayTwice(date)));
         }
 
         return json.Error is null;
@@ -105,7 +104,7 @@ internal sealed class HolidayFiles
 
     /// <summary>The second value would replace the first one in silence.</summary>
     private static ApiError GivenTwice(FieldTable table, int field) =>
-        ApiError.BadRequest($"{table.Path(field)} is given twice in one day; remove one");
+        ApiError.BadRequest(FieldRefusals.TwiceInDay(table.Path(field)));
 
     private void ReadFile(ref StrictJson json)
     {
@@ -114,9 +113,9 @@ internal sealed class HolidayFiles
         var year = file.Year;
         var days = file.Days;
         if (days.Keys.Where(date => Math.Abs(date.Year - year) > 1).ToList() is [var stray, ..])
-            json.Fail(ApiError.BadRequest($"holiday_cn has {stray:O} in the file of {year}; must be near that year"));
+            json.Fail(ApiError.BadRequest(FieldRefusals.StrayHoliday(stray, year)));
         if (!_years.TryAdd(year, days))
-            json.Fail(ApiError.BadRequest($"holiday_cn has two files of {year}; must have one for each year"));
+            json.Fail(ApiError.BadRequest(FieldRefusals.YearTwice(year)));
     }
 
     private sealed class YearFile

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Definitions;
 /// sorted by name, because a repeated create can have the entries in another order.
 /// </summary>
 internal abstract class MapField(string name, int number, int most)
-    : TaskField(name, number, FieldType.Object, $"an object of at most {most} strings")
+    : TaskField(name, number, FieldType.Object, FieldRefusals.Strings(most))
 {
     private const int EntryName = 1;
     private const int EntryValue = 2;
@@ -30,7 +30,7 @@ internal abstract class MapField(string name, int number, int most)
         while (json.NextEntry(out var key))
         {
             if (!json.Scalar(out var text))
-                return json.RefuseEntry(Table, Position, key, $"is {json.ShownValue()}; must be a string");
+                return json.RefuseEntry(Table, Position, key, FieldRefusals.EntryNoString(json.ShownValue()));
             var value = text.Span;
             var refusal = entries.Count == most ? FieldRefusals.TooManyEntries(most) : WhyNot(key, value);
             if ((refusal ?? Insert(entries, key, value)) is { } why)

@@ -20,10 +20,7 @@ internal static class OrderOptions
         if (!isInOrder && !hasNeeds)
             return null;
         if (task.IsOneShot)
-        {
-            return $"{(hasNeeds ? "needs" : "in_order")} is set, but a one-time task has only one run; "
-                + "remove it, or use type 1 with a cron expression, done_within, in_order and max_runs 1";
-        }
+            return TaskRefusals.OrderOfOneTime(hasNeeds ? "needs" : "in_order");
 
         if (!isInOrder)
             return TaskRefusals.NeedsWithoutOrder;

@@ -11,7 +11,7 @@ internal static class QueueJson
 {
     private static readonly ObjectReader<SetQueue> Reader = new ObjectReader<SetQueue>()
         .Name(
-            new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
+            new("name", TextKind.Name) { IsRequired = true, TakesNumber = true },
             static (queue, name) => queue.Name = name)
         .Integer(
             new("max_concurrent", FieldType.Integer, FieldRefusals.Count(QueueLimits.MaxConcurrentLimit))

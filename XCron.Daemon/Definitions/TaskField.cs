@@ -43,7 +43,7 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     public Wording? NotForOneShot { get; init; }
 
     /// <summary>Why an update cannot have the field. Null if it can.</summary>
-    public string? NotInUpdate { get; init; }
+    public Wording? NotInUpdate { get; init; }
 
     /// <summary>Whether only an update has the field. Such fields come last in their group.</summary>
     public bool IsOnlyInUpdate { get; init; }
@@ -102,7 +102,7 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <summary>Describes the field for error messages and OpenAPI.</summary>
     public virtual Field Describe(FieldUse use) => use switch
     {
-        FieldUse.Response => new Field(name, type, "")
+        FieldUse.Response => new Field(name, type)
         {
             Doc = $"{Doc} {ShownAs}".TrimEnd(),
             IsRequired = IsRequired || (IsAlwaysShown && NotForOneShot is null),

@@ -1,4 +1,5 @@
 using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
@@ -79,7 +80,7 @@ internal static class TaskFields
     };
 
     public static readonly ObjectField Callback =
-        new("callback", "an object with at least url", Url, Method, Body, Text, Headers, Timeout, Expect, OkStatus)
+        new("callback", FieldRefusals.Callback, Url, Method, Body, Text, Headers, Timeout, Expect, OkStatus)
         {
             Doc = "The HTTP request that each run sends.",
             MayHaveSecrets = true,
@@ -88,6 +89,7 @@ internal static class TaskFields
 
     public static readonly TextField Name = new("name", NameFieldNumber, Names.Expected)
     {
+        Holds = TextKind.Name,
         Doc = "Unique. If you repeat a create with the same name, you get the id of the existing task.",
         IsValid = Names.IsName,
         TakesNumber = true,
@@ -101,6 +103,7 @@ internal static class TaskFields
 
     public static readonly TextField Set = new("set", SetFieldNumber, Names.Expected)
     {
+        Holds = TextKind.Name,
         Doc = "For type 1 with a name: the set of apply that the task belongs to. Usually apply sets it.",
         NotForOneShot = TaskRefusals.BelongsToNoSet,
         IsValid = Names.IsName,
@@ -162,6 +165,7 @@ internal static class TaskFields
 
     public static readonly TextField Calendar = new("calendar", CalendarFieldNumber, FieldRefusals.CalendarName)
     {
+        Holds = TextKind.Name,
         Doc = "For type 1: the task runs only on the working days of this calendar, in its own time zone.",
         NotForOneShot = TaskRefusals.RunsOnAnyDay,
         TakesNumber = true,
@@ -213,6 +217,7 @@ internal static class TaskFields
 
     public static readonly TextField Queue = new("queue", QueueFieldNumber, FieldRefusals.QueueName)
     {
+        Holds = TextKind.Name,
         Doc = "The limits of this queue apply to the task.",
         Default = "default",
         IsValid = Names.IsName,
@@ -250,7 +255,7 @@ internal static class TaskFields
     };
 
     public static readonly ObjectField Retry = new(
-        "retry", "an object of for, or of max_attempts, min_backoff and max_backoff",
+        "retry", FieldRefusals.Retry,
         MaxAttempts, MinBackoff, MaxBackoff, RetryFor)
     {
         Doc = "How a failed attempt is repeated: for a time, or a number of times with a wait that doubles.",
@@ -278,7 +283,7 @@ internal static class TaskFields
     };
 
     public static readonly ObjectField Async =
-        new("async", "an object of timeout, heartbeat and must_report", JobTimeout, Heartbeat, MustReport)
+        new("async", FieldRefusals.Async, JobTimeout, Heartbeat, MustReport)
         {
             Doc = "Makes runs long jobs: the service responds with 202, and reports the outcome with reportRun.",
         };
@@ -294,13 +299,13 @@ internal static class TaskFields
     public static readonly FlagField Paused = new("paused", PausedFieldNumber, byDefault: false)
     {
         Doc = "Creates the task paused.",
-        NotInUpdate = "use pauseTask or resumeTask",
+        NotInUpdate = GuessRefusals.UsePause,
     };
 
     public static readonly ChoiceField IfExists = new("if_exists", TaskField.NotStored, "error", "replace")
     {
         Doc = "What a create does if a different task has the name.",
-        NotInUpdate = "it is an option of a create",
+        NotInUpdate = TaskRefusals.OptionOfCreate,
     };
 
     public static readonly ChoiceField IfPast = new("if_past", TaskField.NotStored, "error", "run")
@@ -311,9 +316,10 @@ internal static class TaskFields
 
     public static readonly TextField RenamedFrom = new("renamed_from", TaskField.NotStored, Names.Expected)
     {
+        Holds = TextKind.Name,
         Doc = "Only in apply: the task with this name gets the new one, and keeps its id, its days, its followers and "
             + "the tasks that need it. It does nothing once that name is gone.",
-        NotInUpdate = "it is an option of apply; to rename a task here, send its task_id and the new name",
+        NotInUpdate = TaskRefusals.OptionOfApply,
         IsValid = Names.IsName,
         TakesNumber = true,
     };
@@ -331,6 +337,7 @@ internal static class TaskFields
 
     public static readonly TextField TaskId = new("task_id", TaskField.NotStored, Names.ExpectedId)
     {
+        Holds = TextKind.TaskId,
         Doc = "The task to change. You can also identify it by name, which is then not changed.",
         IsOnlyInUpdate = true,
         TakesNumber = true,

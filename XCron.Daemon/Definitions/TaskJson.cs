@@ -1,6 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Definitions;
 
@@ -16,8 +17,7 @@ internal static class TaskJson
         new("", [.. TaskFields.Task.Create.Fields.Where(static one => one.Name != TaskFields.DryRun.Name)]);
 
     /// <summary>Refuses dry_run on one task among many. Ignoring it would store a task meant as a preview.</summary>
-    public static ApiError DryRunOfItem { get; } = ApiError.BadRequest(
-        "dry_run is given for one task; must be given for the whole request, if that call takes it");
+    public static ApiError DryRunOfItem { get; } = ApiError.BadRequest(TaskRefusals.DryRunOfItem);
 
     /// <summary>What <see cref="WriteOptions"/> writes.</summary>
     public static FieldTable ShownOptions { get; } = FieldGroup.ShownTable(Options);

@@ -58,8 +58,7 @@ internal static class TaskSize
         var bytes = BytesWithRuns(task) + bodyBytes;
         return bytes <= MaxBytesWithRuns ? null : new ApiError(
             ApiCode.TooLarge,
-            $"the task and the bodies that it keeps for its runs would have {bytes} bytes; must have at most "
-            + $"{MaxBytesWithRuns} to fit into a restore");
+            TaskRefusals.TooLargeWithBodies(bytes, MaxBytesWithRuns));
     }
 
     /// <summary>Returns an error if the definition is too large, or null.</summary>

@@ -17,6 +17,8 @@ namespace XCron.Daemon.Definitions;
 internal sealed class TextField(string name, int number, Wording expected)
     : TaskField(name, number, FieldType.Text, expected)
 {
+    public TextKind Holds { get; init; }
+
     /// <summary>Checks the text in UTF-8. Null if every text is allowed, or if the validator checks it.</summary>
     public Func<ReadOnlySpan<byte>, bool>? IsValid { get; init; }
 
@@ -24,6 +26,8 @@ internal sealed class TextField(string name, int number, Wording expected)
     public string? Default { get; init; }
 
     protected override string? DefaultText => Default is null ? null : $"\"{Default}\"";
+
+    public override Field Describe(FieldUse use) => base.Describe(use) with { Holds = Holds };
 
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {
@@ -171,6 +175,8 @@ internal sealed class TimeField(string name, int number) : TaskField(name, numbe
     public override bool TakesNumber => true;
 
     protected override string ShownAs => "In Unix seconds, with up to three decimals.";
+
+    public override Field Describe(FieldUse use) => base.Describe(use) with { Holds = TextKind.Time };
 
     /// <summary>Keeps the text for <see cref="Complete"/>, because the time zone can come later.</summary>
     public override bool Read(ref StrictJson json, ref TaskDraft task)

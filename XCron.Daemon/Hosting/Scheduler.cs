@@ -419,7 +419,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private ApiError? RefuseUndecided() => RefusalFor(_raft.WhyUndecided);
 
     private static ApiError? RefusalFor(string? why) =>
-        why is null ? null : new(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten);
+        why is null ? null : new(ApiCode.NoLeader, NodeRefusals.Undecided(why), ApiReason.NotWritten);
 
     /// <summary>How many other voters are running and are not stopping.</summary>
     private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node

@@ -1,3 +1,4 @@
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Schedules;
@@ -94,8 +95,8 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
         var fields = dialect == Dialect.Aws
             ? ScheduleRefusals.WithYear(ScheduleRefusals.FiveFields)
             : ScheduleRefusals.WithSecond(ScheduleRefusals.FiveFields);
-        var year = dialect == Dialect.Quartz ? ScheduleRefusals.OrSeven : "";
-        var crontab = words.Length == 5 ? ScheduleRefusals.WithoutWrapper : "";
+        var year = dialect == Dialect.Quartz ? ScheduleRefusals.OrSeven : Wording.None;
+        var crontab = words.Length == 5 ? ScheduleRefusals.WithoutWrapper : Wording.None;
         return ScheduleParse.Refuse(ScheduleRefusals.WrongWrappedCount(had, dialect.Wrapper, fields, year, crontab));
     }
 }

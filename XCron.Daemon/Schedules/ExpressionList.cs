@@ -49,7 +49,7 @@ internal sealed class ExpressionList(string text)
             return null;
 
         var more = others.Count == 0
-            ? ""
+            ? Wording.None
             : ScheduleRefusals.AlsoCheck(EnglishWords.Join(others.Select(static other => $"part {other.Index + 1}")));
         return ambiguity with
         {

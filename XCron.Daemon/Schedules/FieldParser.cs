@@ -211,7 +211,7 @@ internal ref struct FieldParser
     private readonly Wording YearHint(int value) =>
         _spec.IsDayOfWeek && value >= FieldSpec.Year.Low && value <= FieldSpec.Year.High
             ? ScheduleRefusals.YearIsSeventh
-            : "";
+            : Wording.None;
 
     private int ValueOfName(ReadOnlySpan<char> name)
     {

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using static XCron.Daemon.Schedules.ScheduleParse;
 
@@ -262,7 +263,7 @@ internal static partial class ScheduleParser
         if (schedule.NextAfter(line.Fields.Years is null ? startUnixMs : 0) != 0)
             return new Parsed(schedule, zone);
 
-        var year = line.Fields.Years is null ? "" : ScheduleRefusals.InYear(Word(CrontabLine.Year));
+        var year = line.Fields.Years is null ? Wording.None : ScheduleRefusals.InYear(Word(CrontabLine.Year));
         return new NeverFires(
             ScheduleRefusals.NoSuchDay(
                 zone.Timezone, Word(CrontabLine.DayOfMonth), Word(CrontabLine.Month), Word(CrontabLine.DayOfWeek),

@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.StatusMessages;
 

@@ -58,12 +58,12 @@ internal static class RunMessages
             : null;
 
     /// <summary>An error after the word "failed", which the stored error of a long job would repeat.</summary>
-    public static string AfterFailed(string error)
+    public static string AfterFailed(string error) => StoredErrors.Read(error) switch
     {
-        if (RunErrors.JobFailed.Read(error) is not null)
-            return "the job gave no reason";
-        return RunErrors.JobFailedWith.Read(error) is [var reason] ? $"the job reported: {reason}" : error;
-    }
+        (var entry, _) when entry == RunErrors.JobFailed => "the job gave no reason",
+        (var entry, [var message]) when entry == RunErrors.JobFailedWith => $"the job reported: {message}",
+        _ => error,
+    };
 
     private static bool TitleShowsError(TaskTime run) =>
         run.Cause is RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped;
@@ -101,7 +101,7 @@ internal static class RunMessages
             _ => new("is waiting", "等待中"),
         };
         var error = run.Error is null ? Wording.None : ErrorOf(run.Error, MaxErrorBytes);
-        var hasResponded = RunErrors.HttpStatus.Read(run.Error) is not null;
+        var hasResponded = StoredErrors.CauseOf(run.Error)?.Entry.Kind is "http" or "no_report";
         var from = run.Host is null ? Wording.None
             : new($" {(hasResponded ? "from" : "at")} {run.Host}", $"（{run.Host}）");
         return run.Error is null || !TitleShowsError(run)

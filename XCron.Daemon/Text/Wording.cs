@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -40,14 +39,10 @@ internal sealed class Wording : IEquatable<Wording>
 
     public string Chinese => Write(isChinese: true);
 
-    /// <summary>The path of the first field that the text names, or null.</summary>
-    public string? Field => FieldIn(Write(isChinese: false, isForForm: true));
-
-    /// <summary>
-    /// A text that is not in a catalogue is the same for all readers. To list such texts, mark this [Obsolete].
-    /// </summary>
-    [return: NotNullIfNotNull(nameof(text))]
-    public static implicit operator Wording?(string? text) => text is null ? null : new("{0}", "{0}", text);
+    /// <summary>The first path that the English template or one of its parts marks, or null.</summary>
+    public string? Field => Write(isChinese: false, isForForm: true).Split(['«', '»'], 3) is [_, var path, _]
+        ? path
+        : null;
 
     public static Wording Concat(params Wording[] parts) => Join("", "", parts);
 
@@ -70,14 +65,26 @@ internal sealed class Wording : IEquatable<Wording>
         return new(string.Join(englishSeparator, positions), string.Join(chineseSeparator, positions), all);
     }
 
-    /// <summary>The <see cref="Field"/> of a text that was written for a form.</summary>
-    public static string? FieldIn(string forForm) =>
-        forForm.IndexOf('«') is >= 0 and var start && forForm.IndexOf('»', start) is >= 0 and var end
-            ? forForm[(start + 1)..end]
-            : null;
+    /// <summary>A list of names.</summary>
+    public static Wording List(params IEnumerable<string> names) => Join(", ", "、", names.Select(Same));
+
+    /// <summary>Replaces each marked path in a text that was written for a form.</summary>
+    public static string WithLabels(string forForm, Func<string, string> labelOf) =>
+        string.Concat(forForm.Split('«', '»').Select((part, index) => index % 2 == 1 ? labelOf(part) : part));
 
     /// <summary>A title, for a place where other sentences follow on the same line.</summary>
     public Wording WithFullStop() => new($"{English.TrimEnd('.')}.", $"{Chinese}。");
+
+    /// <summary>This text with another part wherever its templates have this very object as a value.</summary>
+    public Wording Replace(Wording part, Wording other)
+    {
+        if (ReferenceEquals(this, part))
+            return other;
+        if (_values is null)
+            return this;
+        var values = Array.ConvertAll(_values, value => value is Wording inner ? inner.Replace(part, other) : value);
+        return new(_english, _chinese, values);
+    }
 
     public string In(Language language) => Write(isChinese: language == Language.Chinese);
 
@@ -86,7 +93,7 @@ internal sealed class Wording : IEquatable<Wording>
     {
         var template = isChinese ? _chinese : _english;
         if (_values is null)
-            return template;
+            return isForForm ? WithoutPathMarks(template) : template;
 
         var written = new object?[_values.Length];
         for (var i = 0; i < _values.Length; i++)
@@ -94,9 +101,7 @@ internal sealed class Wording : IEquatable<Wording>
             written[i] = _values[i] switch
             {
                 Wording part => part.Write(isChinese, isForForm),
-
-                // What a user wrote must not look like a path.
-                string text when isForForm => text.Replace('«', '‹').Replace('»', '›'),
+                string text when isForForm => WithoutPathMarks(text),
                 var value => value,
             };
         }
@@ -111,6 +116,9 @@ internal sealed class Wording : IEquatable<Wording>
     public override int GetHashCode() => English.GetHashCode(StringComparison.Ordinal);
 
     public override string ToString() => English;
+
+    /// <summary>What a user wrote must not look like a path.</summary>
+    private static string WithoutPathMarks(string text) => text.Replace('«', '‹').Replace('»', '›');
 
     private static string Unmarked(string template)
     {
@@ -146,7 +154,7 @@ internal sealed class WordingConverter : JsonConverter<Wording>
     public bool IsChinese { get; init; }
 
     public override Wording? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        reader.GetString();
+        reader.GetString() is { } text ? Wording.Same(text) : null;
 
     public override void Write(Utf8JsonWriter writer, Wording value, JsonSerializerOptions options) =>
         writer.WriteStringValue(value.Write(IsChinese));

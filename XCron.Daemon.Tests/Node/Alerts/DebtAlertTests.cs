@@ -6,10 +6,10 @@ using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Tables;
-using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Alerts;

@@ -137,6 +137,6 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
             .SelectMany(claim => TextsOf(claims, claim)).FirstOrDefault(static one => one.Length > 0) ?? subject;
         var groups = TextsOf(claims, options.GroupsClaim);
         var expires = new DateTimeOffset(token.ValidTo, TimeSpan.Zero);
-        return (new(subject, PlainText.Of(name), groups, expires) { CheckedWith = options }, "");
+        return (new(subject, PlainText.Of(name), groups, expires) { CheckedWith = options }, Wording.None);
     }
 }

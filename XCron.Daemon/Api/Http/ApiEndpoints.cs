@@ -222,10 +222,10 @@ internal sealed class ApiEndpoints
     private static Task RefuseMethodAsync(HttpContext context, Guid requestId, ApiCall call)
     {
         context.Response.Headers.Allow = call.Method;
-        var inputs = PathGuesses.InputsOf(call).English;
+        var inputs = PathGuesses.InputsOf(call);
         var error = new ApiError(
             ApiCode.NoSuchPath,
-            $"the method is {context.Request.Method}; for this path it must be {call.Method}{inputs}",
+            RequestRefusals.WrongMethod(context.Request.Method, call.Method, inputs),
             ApiReason.MethodNotAllowed);
         return ResponseWriter.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
     }

@@ -24,6 +24,8 @@ internal sealed class AuditFields
 
     private static readonly AuditFields Match = new("task_id name reason missed runs_now");
 
+    private static readonly AuditFields RejectedLine = new("line code reason field replaceable unsettled");
+
     private static readonly AuditFields Step = new("action text command");
 
     private static readonly AuditFields Run = new(
@@ -40,7 +42,7 @@ internal sealed class AuditFields
     private static readonly Dictionary<Type, AuditFields> OfData = new()
     {
         [typeof(CreateResponse)] = new("task_id existing state replaced dry_run", ("changes", Change)),
-        [typeof(CreateManyResponse)] = new("", ("results", new("code reason task_id existing state replaced"))),
+        [typeof(CreateManyResponse)] = new("", ("results", new("code reason field task_id existing state replaced"))),
         [typeof(ChangeResponse)] = new(
             "task_id running run_id existing missed runs_now scheduled_time repair owed settled forgotten dismissed "
             + "started remaining left_out dry_run",
@@ -49,7 +51,8 @@ internal sealed class AuditFields
             "dry_run changed unchanged refused runs_now runs task_ids",
             ("left_out", new("reason count")), ("tasks", Match), ("errors", Match)),
         [typeof(ApplyResponse)] = new(
-            "dry_run unchanged plan", ("changes", Change), ("errors", new("kind index name field code reason"))),
+            "dry_run unchanged plan",
+            ("changes", Change), ("errors", new("kind index name field code reason duplicate_of"))),
         [typeof(BackfillResponse)] = new(
             "task_id dry_run existing plan times", ("steps", new("task_id name runs")), ("backfill", Backfill)),
         [typeof(DismissResponse)] = new(
@@ -64,7 +67,8 @@ internal sealed class AuditFields
         [typeof(DeleteCalendarResponse)] = new("name"),
         [typeof(ImportResponse)] = new(
             "dry_run lines created unchanged finished failed overdue one_time replaced",
-            ("errors", new("line code reason replaceable unsettled")),
+            ("errors", RejectedLine),
+            ("stop", RejectedLine),
             ("overdue_tasks", new("task_id name scheduled_time")),
             ("replaced_tasks", new("name task_id replaced_task_id differs runs settled failed")),
             ("others", new("kind created unchanged"))),

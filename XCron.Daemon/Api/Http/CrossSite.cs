@@ -1,5 +1,6 @@
 using Microsoft.Net.Http.Headers;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -12,9 +13,7 @@ internal static class CrossSite
 {
     private const string JsonType = "application/json";
 
-    public static readonly ApiError Refusal = new(
-        ApiCode.NotAllowed,
-        "a browser sent this request from another site; such requests must have the content type application/json");
+    public static readonly ApiError Refusal = new(ApiCode.NotAllowed, NodeRefusals.CrossSite);
 
     public static bool Refuses(HttpRequest request)
     {

@@ -1,6 +1,7 @@
 using System.Net;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -24,10 +25,7 @@ internal static class DnsRebinding
         var isLocal = $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
         return isLocal || IPAddress.TryParse(host, out _) || isOwnName(host)
             ? null
-            : new ApiError(
-                ApiCode.NotAllowed,
-                $"a browser sent this request to the host name {Shown.Text(host)}, which is not known to belong to "
-                + "this node; add the name to [auth] allowed_hosts, or configure [auth] api_keys");
+            : new ApiError(ApiCode.NotAllowed, NodeRefusals.UnknownHostName(Shown.Text(host)));
     }
 
     /// <summary>

@@ -14,6 +14,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -387,8 +388,7 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IStre
 {
     private static readonly ApiError NoMore = new(
         ApiCode.Overloaded,
-        $"this node is stopping, or it already has {EventFeed.MaxReaders} readers of events with this API key, which "
-        + "is the limit");
+        NodeRefusals.TooManyReaders(EventFeed.MaxReaders));
 
     public static readonly FieldTable Parameters = new("", [.. TaskFilter.Fields]);
 

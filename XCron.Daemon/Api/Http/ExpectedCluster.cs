@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -16,13 +17,12 @@ internal static class ExpectedCluster
 
     private static readonly ApiError Other = new(
         ApiCode.NoLeader,
-        $"this node is not in the cluster that {Header} names, so nothing was written; give the client only addresses "
-        + "of one cluster, and restart it",
+        NodeRefusals.OtherCluster(Header),
         ApiReason.NotWritten);
 
     private static readonly ApiError Starting = new(
         ApiCode.NoLeader,
-        "this node is starting and does not know its cluster yet, so nothing was written; try again",
+        NodeRefusals.ClusterUnknown,
         ApiReason.NotWritten);
 
     /// <summary>A node opens its ports before it has read its log. Until then, it cannot answer the header.</summary>

@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -22,9 +23,7 @@ internal sealed class ExportEndpoint(
     // Changed by requests on different threads.
     private int _underWay;
 
-    private ApiError TooMany => new(
-        ApiCode.Overloaded,
-        $"this node is already writing {MaxAtOnce} {(isBackup ? "backups" : "exports")}, which is the limit");
+    private ApiError TooMany => new(ApiCode.Overloaded, NodeRefusals.TooManyExports(MaxAtOnce, isBackup));
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {

@@ -5,6 +5,7 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Http;
@@ -18,32 +19,30 @@ internal sealed class ImportEndpoint(
     private const string Paused = "paused";
     private const string Replace = "replace";
     private const string Part = "part";
-    private const string TrueOrFalse = "\"true\" or \"false\" (the default)";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
-            new(DryRun, FieldType.Boolean, TrueOrFalse)
+            new(DryRun, FieldType.Boolean, FieldRefusals.DefaultLast("true", "false"))
             {
                 Doc = "Finds what the import would refuse, and writes nothing.",
             },
-            new(Paused, FieldType.Boolean, "\"true\" (the default) or \"false\"")
+            new(Paused, FieldType.Boolean, FieldRefusals.DefaultFirst("true", "false"))
             {
                 Doc = "Creates every unfinished task paused, until you resume it. With false, tasks send at once.",
             },
-            new(Replace, FieldType.Boolean, TrueOrFalse)
+            new(Replace, FieldType.Boolean, FieldRefusals.DefaultLast("true", "false"))
             {
                 Doc = "A periodic task replaces one that has its name and another id. Its chain is then paused.",
             },
-            new(Part, FieldType.Boolean, TrueOrFalse)
+            new(Part, FieldType.Boolean, FieldRefusals.DefaultLast("true", "false"))
             {
                 Doc = "The file is only a part of a backup, so it does not end the problem data_lost.",
             },
             ChangeNote.Field,
         ]);
 
-    private static readonly ApiError OneDryRun = new(
-        ApiCode.Overloaded, "this node is already checking an import, and has memory for only one; try again");
+    private static readonly ApiError OneDryRun = new(ApiCode.Overloaded, ImportRefusals.OneDryRun);
 
     // Changed by requests on different threads.
     private int _dryRuns;

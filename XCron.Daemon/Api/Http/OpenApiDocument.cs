@@ -19,24 +19,24 @@ internal static class OpenApiDocument
     private static readonly FieldTable CallbackHeaders = new(
         "",
         [
-            new("X-Xcron-Task-Id", FieldType.Text, "") { Doc = "The task's id.", IsRequired = true },
-            new("X-Xcron-Task-Name", FieldType.Text, "") { Doc = "The task's name, if it has one." },
-            new("X-Xcron-Run-Id", FieldType.Text, "")
+            new("X-Xcron-Task-Id", FieldType.Text) { Doc = "The task's id.", IsRequired = true },
+            new("X-Xcron-Task-Name", FieldType.Text) { Doc = "The task's name, if it has one." },
+            new("X-Xcron-Run-Id", FieldType.Text)
             {
                 Doc = "The same for every attempt of a run. Use it as the idempotency key.",
                 IsRequired = true,
             },
-            new("X-Xcron-Scheduled-Time", FieldType.Text, "") { Doc = "Due at, in Unix seconds.", IsRequired = true },
-            new("X-Xcron-Attempt", FieldType.Integer, "") { Doc = "1 for the first attempt.", IsRequired = true },
-            new("X-Xcron-Report-Token", FieldType.Text, "") { Doc = "For a task with async: the token for reportRun." },
-            new("X-Xcron-Heartbeat", FieldType.Text, "") { Doc = "With a token: async.heartbeat in seconds, if set." },
-            new("X-Xcron-After-Run-Id", FieldType.Text, "") { Doc = "For a task with @after: the run it follows." },
-            new("X-Xcron-Test", FieldType.Text, "") { Doc = "true for a callback of testCallback. No run has it." },
-            new("webhook-id", FieldType.Text, "") { Doc = "The run's id.", IsRequired = true },
-            new("webhook-timestamp", FieldType.Text, "") { Doc = "Sent at, in Unix seconds.", IsRequired = true },
-            new("webhook-signature", FieldType.Text, "") { Doc = "As in Standard Webhooks, if secrets are set." },
-            new("X-Xcron-Signature", FieldType.Text, "") { Doc = "Also covers the URL and the headers X-Xcron-*." },
-            new("traceparent", FieldType.Text, "") { Doc = "The trace context (W3C).", IsRequired = true },
+            new("X-Xcron-Scheduled-Time", FieldType.Text) { Doc = "Due at, in Unix seconds.", IsRequired = true },
+            new("X-Xcron-Attempt", FieldType.Integer) { Doc = "1 for the first attempt.", IsRequired = true },
+            new("X-Xcron-Report-Token", FieldType.Text) { Doc = "For a task with async: the token for reportRun." },
+            new("X-Xcron-Heartbeat", FieldType.Text) { Doc = "With a token: async.heartbeat in seconds, if set." },
+            new("X-Xcron-After-Run-Id", FieldType.Text) { Doc = "For a task with @after: the run it follows." },
+            new("X-Xcron-Test", FieldType.Text) { Doc = "true for a callback of testCallback. No run has it." },
+            new("webhook-id", FieldType.Text) { Doc = "The run's id.", IsRequired = true },
+            new("webhook-timestamp", FieldType.Text) { Doc = "Sent at, in Unix seconds.", IsRequired = true },
+            new("webhook-signature", FieldType.Text) { Doc = "As in Standard Webhooks, if secrets are set." },
+            new("X-Xcron-Signature", FieldType.Text) { Doc = "Also covers the URL and the headers X-Xcron-*." },
+            new("traceparent", FieldType.Text) { Doc = "The trace context (W3C).", IsRequired = true },
         ]);
 
     /// <param name="version">The version of xcron.</param>

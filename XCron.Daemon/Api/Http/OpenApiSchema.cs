@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -15,7 +13,7 @@ internal static class OpenApiSchema
     /// <summary>The description of a field with its allowed values.</summary>
     public static string DescriptionOf(Field field)
     {
-        var must = field.Expected.English.Length == 0
+        var must = field.IsOfResponse
             ? ""
             : $"Must be {field.Expected}{(field.IsNullable ? ", or null for its default" : "")}.";
         return $"{field.Doc} {must}".Trim();
@@ -61,7 +59,7 @@ internal static class OpenApiSchema
 
     private static void WriteFields(Utf8JsonWriter json, FieldTable table)
     {
-        if (table.Fields.Any(IsOfRequest))
+        if (table.Fields.Any(static field => !field.IsOfResponse))
             json.WriteBoolean("additionalProperties"u8, false);
         if (table.Fields.Any(static field => field.IsRequired))
         {
@@ -123,18 +121,12 @@ internal static class OpenApiSchema
     }
 
     /// <summary>
-    /// Only the fields of requests have a text that says which values are expected. Responses get no limits, so that a
-    /// generated client can read later versions.
-    /// </summary>
-    private static bool IsOfRequest(Field field) => field.Expected.English.Length > 0;
-
-    /// <summary>
     /// Writes the type and the limits. A field of a request with two types gets oneOf. For example, a duration is a
     /// number or a text.
     /// </summary>
     private static void WriteForms(Utf8JsonWriter json, Field field)
     {
-        if (!IsOfRequest(field) || TypesOf(field) is not [_, _] types)
+        if (field.IsOfResponse || TypesOf(field) is not [_, _] types)
         {
             WriteType(json, field);
             if (field.Type is not (FieldType.Array or FieldType.Object))
@@ -159,7 +151,8 @@ internal static class OpenApiSchema
     /// <summary>Writes the field's limits for one of its types, or for the type of its elements.</summary>
     private static void WriteLimits(Utf8JsonWriter json, FieldType type, Field field)
     {
-        if (!IsOfRequest(field))
+        // Responses get no limits, so that a generated client can read later versions.
+        if (field.IsOfResponse)
             return;
         switch (type)
         {
@@ -173,7 +166,7 @@ internal static class OpenApiSchema
                     json.WriteStringValue(choice);
                 json.WriteEndArray();
                 break;
-            case FieldType.Text when field.TakesDuration || IsName(field):
+            case FieldType.Text when field.TakesDuration || field.Holds == TextKind.Name:
                 json.WriteString("pattern"u8, field.TakesDuration ? DurationPattern : NamePattern);
                 break;
             case FieldType.Object:
@@ -186,9 +179,6 @@ internal static class OpenApiSchema
         }
     }
 
-    private static bool IsName(Field field) => field.Expected == Names.Expected
-        || field.Expected == FieldRefusals.QueueName || field.Expected == FieldRefusals.CalendarName;
-
     /// <summary>
     /// The JSON types that a request can give. Names and ids can be sent as numbers too, but are listed only as texts,
     /// because a long number loses digits in JavaScript.
@@ -198,8 +188,7 @@ internal static class OpenApiSchema
         { Type: FieldType.ObjectOrArray } => [FieldType.Object, FieldType.Array],
         { Type: FieldType.ObjectOrText } => [FieldType.Object, FieldType.Text],
         { TakesDuration: true } => [FieldType.Number, FieldType.Text],
-        { TakesNumber: true } when !IsName(field) && field.Expected != Names.ExpectedId =>
-            [FieldType.Text, FieldType.Number],
+        { TakesNumber: true, Holds: not (TextKind.Name or TextKind.TaskId) } => [FieldType.Text, FieldType.Number],
         _ => [field.Type],
     };
 

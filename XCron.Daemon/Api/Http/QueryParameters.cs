@@ -25,9 +25,9 @@ internal static class QueryParameters
                 return Unknown(query, table);
             var count = values.All(name).Count;
             if (count > 0 && !table.Fields[index].IsRepeated)
-                return ApiError.BadRequest($"query parameter \"{name}\" is given twice");
+                return ApiError.BadRequest(RequestRefusals.ParameterTwice(name));
             if (count == MaxRepeats)
-                return ApiError.BadRequest($"query parameter \"{name}\" is given more than {MaxRepeats} times");
+                return ApiError.BadRequest(RequestRefusals.ParameterTooOften(name, MaxRepeats));
             values.Add(name, pair.DecodeValue().ToString());
         }
 
@@ -42,7 +42,7 @@ internal static class QueryParameters
 
     /// <summary>For a call without query parameters. A bare "?" is accepted.</summary>
     public static ApiError? ReadNone(QueryString query) => query.HasValue && query.Value.Length > 1
-        ? ApiError.BadRequest("this call takes no query parameters; put the fields into the JSON body")
+        ? ApiError.BadRequest(RequestRefusals.QueryBesideBody)
         : null;
 
     private static ApiError Missing(FieldTable table, int parameter) => ApiError.BadRequest(
@@ -52,7 +52,7 @@ internal static class QueryParameters
     private static ApiError Unknown(QueryString query, FieldTable table)
     {
         if (table.Names.Length == 0)
-            return ApiError.BadRequest("this call takes no query parameters");
+            return ApiError.BadRequest(RequestRefusals.NoParameters);
         var adviser = new FieldAdvice(table, table, isQuery: true);
         List<Wording> found = [];
         foreach (var pair in new QueryStringEnumerable(query.Value))

@@ -150,7 +150,7 @@ internal readonly struct RequestBody : IDisposable
     private static ApiError Unreadable(IOException exception, int maxBytes) =>
         exception is BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge }
             ? TooLarge(maxBytes)
-            : ApiError.BadRequest($"the body could not be read: {exception.Message}");
+            : ApiError.BadRequest(RequestRefusals.BodyUnreadable(exception.Message));
 
     private static ApiError TooLarge(int maxBytes) => new(ApiCode.TooLarge, NodeRefusals.RequestTooLarge(maxBytes));
 }

@@ -71,7 +71,7 @@ internal static class ResponseFields
         var isRecord = ResponseJson.ContractOf(inner).Kind == JsonTypeInfoKind.Object;
         var doc = ResponseJson.Find<DescriptionAttribute>(property)?.Description
             ?? throw new InvalidOperationException($"{property.DeclaringType}.{property.Name} has no description.");
-        return new Field(property.Name, TypeOf(type), "")
+        return new Field(property.Name, TypeOf(type))
         {
             Doc = inner == typeof(Moment) ? $"{doc} In Unix seconds, with up to three decimals." : doc,
             IsRequired = property.IsRequired,

@@ -100,7 +100,7 @@ internal static class ResponseWriter
             Code = error.Code,
             Reason = error.Reason,
             Message = message,
-            Field = isChinese ? error.Text.Field : Wording.FieldIn(forForm),
+            Field = error.Field,
             FormMessage = forForm == message ? null : forForm,
             Data = data,
         };

@@ -55,7 +55,7 @@ internal static class OrderFaults
     private static Wording Show(string name, PrefixGuard? guard)
     {
         var isHidden = guard is not null && !guard.Prefix.Covers(name);
-        return isHidden ? TaskRefusals.UnseenTask : $"\"{name}\"";
+        return isHidden ? TaskRefusals.UnseenTask : Wording.Same($"\"{name}\"");
     }
 
     private static Wording VerbOf(OrderFault fault) =>

@@ -24,9 +24,7 @@ internal sealed class PrefixGuard(NamePrefix prefix)
     public ApiError NewCalendar => new(ApiCode.NotAllowed, NodeRefusals.SharedCalendar(Prefix));
 
     /// <summary>The warning for a calendar in an apply that differs from the stored one.</summary>
-    public string OtherCalendar =>
-        $"This differs from the stored calendar, which a key that is limited to \"{Prefix}\" cannot change. The tasks "
-        + "follow the stored one. Remove the calendar from the file.";
+    public Wording OtherCalendar => ApplyRefusals.OtherCalendar(Prefix);
 
     /// <summary>Returns the error if the key cannot give this name to something, or null.</summary>
     /// <param name="field">The field of the request.</param>

@@ -13,7 +13,7 @@ internal readonly record struct ReadConsistency(bool IsStale)
     private const string Stale = "stale";
 
     public static readonly Field Parameter =
-        new("consistency", FieldType.Text, "\"linearizable\" (the default) or \"stale\"")
+        new("consistency", FieldType.Text, FieldRefusals.DefaultFirst("linearizable", "stale"))
         {
             Choices = ["linearizable", "stale"],
             Doc = "With stale, the node answers from its own memory without asking the leader.",

@@ -151,7 +151,8 @@ internal static class StateErrors
             return ActionRefusals.UnseenTasks;
         var names = followers.Take(MaxNamed).Select(NameOf);
         var more = followers.Length - MaxNamed;
-        return Wording.Concat(string.Join(", ", names), more > 0 ? ActionRefusals.AndMore(more) : "");
+        return Wording.Concat(
+            Wording.Same(string.Join(", ", names)), more > 0 ? ActionRefusals.AndMore(more) : Wording.None);
     }
 
     private static Wording RunOf(StateAccess state, Subject about) =>

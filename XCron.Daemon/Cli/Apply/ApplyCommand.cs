@@ -112,16 +112,11 @@ internal static class ApplyCommand
         }
         catch (ApiException error) when (error.Envelope.DataAs<ApplyResponse>()?.Errors is { Count: > 0 } errors)
         {
-            // An error without an index is about a task that prune would delete, so the file has no item for it.
-            found = errors.Select(wrong => wrong.Index is null
-                ? file.Locate(null, null, "prune", wrong.Message) with { Item = $"{wrong.Kind} {wrong.Name}" }
-                : file.Locate(wrong.Kind, wrong.Index, wrong.Field, wrong.Message));
+            found = errors.Select(file.Locate);
         }
         catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.TooLarge)
         {
-            // A message about a field of the request begins with that field.
-            var message = error.Envelope.Message ?? "";
-            found = [file.Locate(null, null, message.Split(' ')[0], message)];
+            found = [file.Locate(error.Envelope.Field, error.Envelope.Message ?? "")];
         }
         catch (CommandException error) when (file.Errors.Count > 0)
         {

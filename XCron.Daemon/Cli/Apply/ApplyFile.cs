@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Text;
@@ -96,17 +96,27 @@ internal sealed partial class ApplyFile
     public byte[] ToRequest() => Encoding.UTF8.GetBytes(
         $"{{{string.Join(',', _fields.Select(static field => $"{FileValue.Quote(field.Key)}:{field.Value}"))}}}");
 
-    /// <summary>
-    /// Turns a node's error into a problem at the line of its field, or of the nearest table around it.
-    /// </summary>
-    /// <param name="kind">Such as "task". Null for a field of the request itself.</param>
-    /// <param name="index">The item's index among those of its kind.</param>
-    /// <param name="field">A path such as "callback.url", or null.</param>
-    /// <param name="message">What the node says.</param>
-    public FileProblem Locate(string? kind, int? index, string? field, string message)
+    /// <summary>Turns a node's error about a field of the request itself into a problem at its line.</summary>
+    public FileProblem Locate(string? field, string message) => new(LineOf(_root, field), InOwnSyntax(message));
+
+    /// <summary>Turns a node's error about an item into a problem at the line of its field.</summary>
+    public FileProblem Locate(ApplyError error)
     {
-        var item = kind is null || index is null ? null : ItemsOf(kind).ElementAtOrDefault(index.Value);
-        var value = item ?? _root;
+        // An error without an index is about a task that prune would delete, so the file has no item for it.
+        var items = ItemsOf(error.Kind);
+        if (error.Index is not { } index || index >= items.Count)
+            return Locate("prune", error.Message.English) with { Item = $"{error.Kind} {error.Name}" };
+
+        // A node names another item by its index, and a person needs its line.
+        var message = error.DuplicateOf is { } other
+            ? $"name is also that of the {error.Kind} in line {items[other].Line}"
+            : InOwnSyntax(error.Message.English);
+        return new(LineOf(items[index], error.Field), message, Name(error.Kind, index));
+    }
+
+    /// <summary>The line of a field such as callback.url, or of the nearest table around it.</summary>
+    private static int LineOf(FileValue value, string? field)
+    {
         foreach (var name in field?.Split('.') ?? [])
         {
             if ((value as FileValue.Table)?[name] is not { } inner)
@@ -114,12 +124,7 @@ internal sealed partial class ApplyFile
             value = inner;
         }
 
-        // A node names another item by its index. So "tasks[3]" becomes, for example, "the task in line 40".
-        message = ItemByIndex().Replace(message, other =>
-            ItemsOf(other.Groups["kind"].Value).ElementAtOrDefault(IndexOf(other)) is { } meant
-                ? $"the {other.Groups["kind"]} in line {meant.Line}"
-                : other.Value);
-        return new(value.Line, InOwnSyntax(message), item is null ? null : Name(kind!, index!.Value));
+        return value.Line;
     }
 
     /// <summary>The last item that begins before the line. Null if several begin in one line.</summary>
@@ -128,11 +133,6 @@ internal sealed partial class ApplyFile
         var index = Array.FindLastIndex(items, item => item.Line <= line);
         return index < 0 || (index > 0 && items[index - 1].Line == items[index].Line) ? null : items[index].Name;
     }
-
-    private static int IndexOf(Match item) => int.Parse(item.Groups["index"].Value, CultureInfo.InvariantCulture);
-
-    [GeneratedRegex(@"(?<= )(?<kind>task|queue|calendar)s\[(?<index>[0-9]{1,9})\]")]
-    private static partial Regex ItemByIndex();
 
     /// <summary>Matches advice such as: write "callback": {"url": "http://a"}. The value is never an object.</summary>
     [GeneratedRegex(

@@ -183,7 +183,7 @@ internal static class RestoreCommand
     }
 
     private static string WithLoss(RejectedLine line) =>
-        line.Unsettled == 0 ? line.Message : $"{line.Message} (it has {Words.Count(line.Unsettled, "run")} to do)";
+        $"{line.Message}{(line.Unsettled == 0 ? "" : $" (it has {Words.Count(line.Unsettled, "run")} to do)")}";
 
     private static Styled LeftOut(Invocation cli, ImportResponse found) =>
         Styled.Yellow($"Left out: {Words.Count(found.Failed, "line")}.{LossOf(found)}{ReplaceAdvice(cli, found)}");
@@ -336,8 +336,8 @@ internal static class RestoreCommand
         var message = error.Envelope.Message ?? "";
         if (RefusesOnlyLines(error))
             message = $"{refused.Failed} of {Words.Count(refused.Lines, "line")} cannot be restored";
-        else if (refused.DryRun)
-            message = ImportProgress.CauseOf(message);
+        else if (refused is { DryRun: true, Stop: { } stop })
+            message = $"line {stop.Line}: {stop.Message}";
         var exit = refused.DryRun && error.Code == ApiCode.BadRequest ? ExitCode.Usage : error.Exit;
         var advice = ReplaceAdvice(cli, refused)
             + (maySkip ? $" With --skip-conflicts, the other lines are restored.{LossOf(refused)}" : "");

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -153,7 +154,7 @@ internal sealed class ChangeCommand(string verb)
             }
             catch (CommandException error) when (!error.IsTemporary)
             {
-                refused.Add(match with { Message = error.Message });
+                refused.Add(match with { Message = Wording.Same(error.Message) });
             }
         }
 

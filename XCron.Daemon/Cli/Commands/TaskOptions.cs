@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -56,7 +57,7 @@ internal static partial class TaskOptions
         DoneWithin, InOrder, Queue, Title,
     ];
 
-    /// <summary>An error of the node begins with a field. This names the option for that field instead.</summary>
+    /// <summary>If the node refuses the field of an option, this names the options in place of the fields.</summary>
     /// <param name="schedule">The name of the argument or option for the schedule.</param>
     /// <param name="url">The same for the URL.</param>
     public static async Task<int> ExplainAsync(string schedule, string url, Func<Task<int>> run)
@@ -65,10 +66,11 @@ internal static partial class TaskOptions
         {
             return await run();
         }
-        catch (ApiException error) when (error.Envelope.Message?.Split(' ', 2) is [var field, var rest]
-            && OptionOf(field) is { } option)
+        catch (ApiException error) when (error.Envelope is { Field: { } field, FormMessage: { } marked }
+            && OptionOf(field) is not null)
         {
-            throw new ApiException(error.Envelope with { Message = $"{option} {rest}" });
+            var message = Wording.WithLabels(marked, path => OptionOf(path) ?? path);
+            throw new ApiException(error.Envelope with { Message = message });
         }
 
         string? OptionOf(string field) => field switch

@@ -4,14 +4,15 @@ using System.Text;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>Reads a time in every form of the API. Without a zone it is local, as the commands show it.</summary>
 internal static class TimeArgument
 {
-    private const string Expected =
-        "a time such as \"2026-12-24 08:00\", 2026-12-24, yesterday, 08:00 (today) or 2h (ago)";
+    private static readonly Wording Expected = FieldRefusals.TimeOfOption;
 
     /// <summary>Null if the option was not given. A duration without a sign is in the past.</summary>
     public static Moment? GetTime(this Invocation cli, Option<string> option) =>

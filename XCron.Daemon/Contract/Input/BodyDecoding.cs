@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Contract.Input;
 
@@ -16,7 +17,7 @@ internal static class BodyDecoding
         new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true);
 
     private static readonly ApiError Damaged =
-        ApiError.BadRequest("the body begins like gzip, but it is damaged or cut off");
+        ApiError.BadRequest(RequestRefusals.DamagedGzip);
 
     /// <summary>Whether the body begins like a JSON object in UTF-8, so that nothing needs to be done.</summary>
     public static bool IsPlain(ReadOnlySpan<byte> body) => body is [] or [(byte)'{', not 0, ..];
@@ -29,7 +30,7 @@ internal static class BodyDecoding
     public static ApiError? Decode(ref byte[] body, string contentEncoding, int maxBytes, ref long heldBytes)
     {
         if (contentEncoding.ToUpperInvariant() is "BR" or "DEFLATE" or "ZSTD" or "COMPRESS")
-            return ApiError.BadRequest($"Content-Encoding is {contentEncoding}; must be gzip, or none");
+            return ApiError.BadRequest(RequestRefusals.WrongEncoding(contentEncoding));
         return (body is [0x1F, 0x8B, ..] ? Unpack(ref body, maxBytes, ref heldBytes) : null) ?? ToUtf8(ref body);
     }
 
@@ -43,10 +44,7 @@ internal static class BodyDecoding
             while (gzip.Read(step) is > 0 and var count)
             {
                 if (unpacked.Length + count > maxBytes)
-                {
-                    return new ApiError(
-                        ApiCode.TooLarge, $"the unpacked request is larger than max_request_bytes ({maxBytes})");
-                }
+                    return new ApiError(ApiCode.TooLarge, RequestRefusals.UnpackedTooLarge(maxBytes));
 
                 if (!ClientMemory.TryHold(count))
                     return ClientMemory.Refusal;
@@ -85,7 +83,7 @@ internal static class BodyDecoding
         }
         catch (DecoderFallbackException)
         {
-            return ApiError.BadRequest("the body begins like UTF-16, but is not valid UTF-16; send it in UTF-8");
+            return ApiError.BadRequest(RequestRefusals.NotUtf16);
         }
     }
 }

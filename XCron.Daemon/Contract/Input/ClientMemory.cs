@@ -1,3 +1,5 @@
+using XCron.Daemon.Text.Errors;
+
 namespace XCron.Daemon.Contract.Input;
 
 /// <summary>
@@ -21,10 +23,7 @@ internal static class ClientMemory
 
     private static long _held;
 
-    public static ApiError Refusal { get; } = new(
-        ApiCode.Overloaded,
-        $"the current requests and responses use {MaxBytes} bytes of memory, which is the limit; nothing was written, "
-        + "try again");
+    public static ApiError Refusal { get; } = new(ApiCode.Overloaded, NodeRefusals.ClientMemoryFull(MaxBytes));
 
     /// <summary>Reserves memory. The caller must release it.</summary>
     public static bool TryHold(long bytes)

@@ -1,3 +1,5 @@
+using XCron.Daemon.Text;
+
 namespace XCron.Daemon.Contract.Json;
 
 /// <summary>The first line of a backup.</summary>
@@ -7,7 +9,7 @@ internal sealed class BackupHeader
 
     public static readonly LineTable<BackupHeader> Table = new LineTable<BackupHeader>("")
         .Text(
-            BackupLines.FirstKey, $"\"{BackupLines.Name}\"", _ => BackupLines.Name,
+            BackupLines.FirstKey, Wording.Same($"\"{BackupLines.Name}\""), _ => BackupLines.Name,
             (_, value) => value == BackupLines.Name)
             .Required().Doc("Only in the first line of a backup, like the next five fields.")
         .Count("version", line => line.Version, (line, value) => line.Version = value).Required()

@@ -62,7 +62,7 @@ internal sealed class FieldTable
         return -1;
     }
 
-    public ApiError Duplicate(int field) => ApiError.BadRequest($"field \"{Path(field)}\" is given twice");
+    public ApiError Duplicate(int field) => ApiError.BadRequest(FieldRefusals.Twice(Path(field)));
 
     public ApiError Missing(int field) => ApiError.BadRequest(FieldRefusals.Missing(Path(field), Expected(field)));
 
@@ -97,7 +97,20 @@ internal sealed class FieldTable
 /// <param name="Expected">The allowed values, as a text after "must be". Empty in a response.</param>
 internal sealed record Field(string Name, FieldType Type, Wording Expected)
 {
+    /// <summary>A field of a response.</summary>
+    public Field(string name, FieldType type)
+        : this(name, type, Wording.None) => IsOfResponse = true;
+
+    /// <summary>A text of a request that holds a name, an id or a time.</summary>
+    public Field(string name, TextKind holds)
+        : this(name, FieldType.Text, ExpectedOf(holds)) => Holds = holds;
+
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Name);
+
+    public bool IsOfResponse { get; }
+
+    /// <summary>What the text is, if that decides its schema or the advice for it.</summary>
+    public TextKind Holds { get; init; }
 
     /// <summary>A description. Empty if the name is enough.</summary>
     public string Doc { get; init; } = "";
@@ -145,8 +158,24 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
     public FieldType? ValueType { get; init; }
 
     /// <summary>A field for <see cref="TimeParser"/>.</summary>
-    public static Field OfTime(string name, string doc) =>
-        new(name, FieldType.Text, TimeParser.Expected) { Doc = doc, TakesNumber = true };
+    public static Field OfTime(string name, string doc) => new(name, TextKind.Time) { Doc = doc, TakesNumber = true };
+
+    private static Wording ExpectedOf(TextKind kind) => kind switch
+    {
+        TextKind.Name => Names.Expected,
+        TextKind.TaskId => Names.ExpectedId,
+        TextKind.Time => TimeParser.Expected,
+        _ => FieldRefusals.AString,
+    };
+}
+
+/// <summary>What the text of a field holds.</summary>
+internal enum TextKind
+{
+    Other,
+    Name,
+    TaskId,
+    Time,
 }
 
 /// <summary>The JSON types of fields.</summary>

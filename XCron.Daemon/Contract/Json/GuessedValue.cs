@@ -59,7 +59,7 @@ internal sealed record GuessedValue(string? Text, string Unit = "")
         { Name: "name" or "queue" or "calendar" or "set" } =>
             Names.IsName(Encoding.UTF8.GetBytes(value.Text)) ? Quote(value.Text) : null,
         { Name: "text" or "token" or "log" } => null,
-        { Type: FieldType.Text } when target.Expected == TimeParser.Expected => AsTime(value, target),
+        { Holds: TextKind.Time } => AsTime(value, target),
         { Type: FieldType.Text } => Quote(value.Text),
         _ => null,
     };

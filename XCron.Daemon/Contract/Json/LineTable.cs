@@ -1,5 +1,5 @@
-using System.Globalization;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Contract.Json;
 
@@ -21,13 +21,13 @@ internal sealed class LineTable<T>(string prefix)
         _entries.Aggregate(new ObjectReader<T>(prefix), static (reader, entry) => reader.Add(entry.Field, entry.Read));
 
     public LineTable<T> Count(string name, Func<T, long> get, Action<T, long> set) => Add(
-        new(name, FieldType.Integer, "an integer, from 0 to 2^53"),
+        new(name, FieldType.Integer, FieldRefusals.FromZero("2^53")),
         target => get(target) != 0,
         (line, target) => line.Json.WriteNumber(name, get(target)),
         (ref json, table, field, target) => json.Count(table, field, out var value) && Set(set, target, value));
 
     public LineTable<T> Integer(string name, int most, Func<T, int> get, Action<T, int> set) => Add(
-        new(name, FieldType.Integer, $"an integer, from 0 to {most}"),
+        new(name, FieldType.Integer, FieldRefusals.FromZero(most)),
         target => get(target) != 0,
         (line, target) => line.Json.WriteNumber(name, get(target)),
         (ref json, table, field, target) =>
@@ -35,7 +35,7 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> Number(string name, double least, double most, Func<T, double> get, Action<T, double> set) =>
         Add(
-            new(name, FieldType.Number, string.Create(CultureInfo.InvariantCulture, $"a number, {least} to {most}")),
+            new(name, FieldType.Number, FieldRefusals.Number(least, most)),
             target => get(target) != 0,
             (line, target) => line.Json.WriteNumber(name, get(target)),
             (ref json, table, field, target) =>
@@ -43,14 +43,14 @@ internal sealed class LineTable<T>(string prefix)
 
     /// <summary>A time in Unix milliseconds.</summary>
     public LineTable<T> Time(string name, Func<T, long> get, Action<T, long> set) => Add(
-        new(name, FieldType.Text, "unix seconds such as 1581823751.042"),
+        new(name, FieldType.Text, FieldRefusals.UnixSeconds),
         target => get(target) != 0,
         (line, target) => line.Json.WriteString(name, UnixTime.Format(get(target))),
         (ref json, table, field, target) => json.Time(table, field, out var value) && Set(set, target, value));
 
     /// <summary>Times in Unix milliseconds.</summary>
     public LineTable<T> Times(string name, int most, Func<T, IList<long>> times) => Add(
-        new(name, FieldType.Array, $"an array of at most {most} times in unix seconds") { ValueType = FieldType.Text },
+        new(name, FieldType.Array, FieldRefusals.UnixTimes(most)) { ValueType = FieldType.Text },
         target => times(target).Count > 0,
         (line, target) =>
         {
@@ -70,14 +70,14 @@ internal sealed class LineTable<T>(string prefix)
 
     /// <summary>A duration in milliseconds.</summary>
     public LineTable<T> Seconds(string name, long mostMs, Func<T, long> get, Action<T, long> set) => Add(
-        new(name, FieldType.Number, $"a number of seconds, from 0 to {mostMs / 1000}"),
+        new(name, FieldType.Number, FieldRefusals.SecondsFromZero(mostMs / 1000)),
         target => get(target) != 0,
         (line, target) => line.Json.WriteSeconds(name, get(target)),
         (ref json, table, field, target) =>
             json.Seconds(table, field, 0, mostMs, out var value) && Set(set, target, value));
 
     public LineTable<T> Flag(string name, Func<T, bool> get, Action<T, bool> set) => Add(
-        new(name, FieldType.Boolean, "true or false"),
+        new(name, FieldType.Boolean, FieldRefusals.Flag),
         get,
         (line, target) => line.Json.WriteBoolean(name, get(target)),
         (ref json, table, field, target) => json.Boolean(table, field, out var value) && Set(set, target, value));
@@ -92,21 +92,21 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> Text(string name, int mostCharacters, Func<T, string> get, Action<T, string> set) => Text(
         name,
-        mostCharacters == int.MaxValue ? "a string" : $"a string of at most {mostCharacters} characters",
+        mostCharacters == int.MaxValue ? FieldRefusals.AString : FieldRefusals.Note(mostCharacters),
         get,
         (target, text) => text.Length <= mostCharacters && Set(set, target, text));
 
     /// <summary>One of several words. The value is its position.</summary>
     public LineTable<T> Choice(string name, string[] words, Func<T, int> get, Action<T, int> set) => Text(
         name,
-        $"one of {string.Join(", ", words)}",
+        FieldRefusals.AnyOf(Wording.List(words)),
         target => words[get(target)],
         (target, word) => Array.IndexOf(words, word) is var index and >= 0 && Set(set, target, index));
 
     public LineTable<T> Object<TInner>(
         string name, LineTable<TInner> inner, Func<T, TInner?> get, Action<T, TInner> set)
         where TInner : class, new() => Add(
-        new(name, FieldType.Object, "an object") { Fields = () => inner.Fields },
+        new(name, FieldType.Object, FieldRefusals.AnObject) { Fields = () => inner.Fields },
         target => get(target) is not null,
         (line, target) =>
         {
@@ -118,7 +118,7 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> List<TItem>(string name, int most, LineTable<TItem> inner, Func<T, IList<TItem>> items)
         where TItem : class, new() => Add(
-        new(name, FieldType.Array, $"an array of at most {most} objects") { Fields = () => inner.Fields },
+        new(name, FieldType.Array, FieldRefusals.Objects(most)) { Fields = () => inner.Fields },
         target => items(target).Count > 0,
         (line, target) =>
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Contract.Json;
 
@@ -50,7 +51,7 @@ internal sealed class ObjectReader<T>(string prefix = "")
             : json.Number(table, field, least, most, out var value) && Set(set, target, value));
 
     public ObjectReader<T> Flag(string name, string doc, Action<T, bool> set) => Add(
-        new(name, FieldType.Boolean, "true or false") { Doc = doc },
+        new(name, FieldType.Boolean, FieldRefusals.Flag) { Doc = doc },
         (ref json, table, field, target) => json.Boolean(table, field, out var value) && Set(set, target, value));
 
     /// <summary>Adds a field of any other form.</summary>

@@ -52,11 +52,11 @@ internal ref struct StrictJson
     public bool OpenDocument()
     {
         if (_json.IsEmpty)
-            return Fail(ApiError.BadRequest("the body is empty; must be a JSON object"));
+            return Fail(ApiError.BadRequest(RequestRefusals.EmptyBody));
         if (!Utf8.IsValid(_json.Span))
-            return Fail(ApiError.BadRequest($"the body is not valid UTF-8 at byte {FirstInvalid(_json.Span) + 1}"));
+            return Fail(ApiError.BadRequest(RequestRefusals.NotUtf8(FirstInvalid(_json.Span) + 1)));
         return Advance() && (_reader.TokenType == JsonTokenType.StartObject ||
-            Fail(ApiError.BadRequest($"the body is {ShownValue()}; must be a JSON object")));
+            Fail(ApiError.BadRequest(RequestRefusals.NoObject(ShownValue()))));
     }
 
     /// <summary>Checks that nothing follows the document.</summary>
@@ -275,8 +275,9 @@ internal ref struct StrictJson
     {
         JsonTokenType.StartObject => FieldRefusals.AnObject,
         JsonTokenType.StartArray => FieldRefusals.AnArray,
-        JsonTokenType.String => $"\"{Shown(JsonEscapes.Readable(_reader.ValueSpan, MaxShownBytes + 1))}\"",
-        _ => Shown(_reader.ValueSpan),
+        JsonTokenType.String =>
+            Wording.Same($"\"{Shown(JsonEscapes.Readable(_reader.ValueSpan, MaxShownBytes + 1))}\""),
+        _ => Wording.Same(Shown(_reader.ValueSpan)),
     };
 
     /// <summary>Like <see cref="ShownValue()"/>, but hides a string that may be a secret.</summary>
@@ -294,19 +295,15 @@ internal ref struct StrictJson
         var hasLostQuotes = body.TrimStart(" \t\r\n'"u8).StartsWith("{"u8) && body.Contains((byte)':')
             && !body.Contains((byte)'"');
         if (hasLostQuotes || body.StartsWith("'{"u8))
-        {
-            return ApiError.BadRequest(
-                "the body is not JSON, because a shell seems to have changed its quotes. Windows PowerShell and cmd do "
-                + "that to curl. Use Invoke-RestMethod, or put the body into a file and send it with -d \"@FILE\"");
-        }
+            return ApiError.BadRequest(RequestRefusals.LostQuotes);
 
         // The message of the reader ends with the position, which is already reported. Its advice is for programmers.
         var message = exception.Message.Replace(
             " which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);
         var cut = message.IndexOf(" LineNumber:", StringComparison.Ordinal);
         return ApiError.BadRequest(
-            $"the body is not JSON at line {exception.LineNumber + 1}, byte {exception.BytePositionInLine + 1}: " +
-            (cut < 0 ? message : message[..cut]));
+            RequestRefusals.NotJson(
+            exception.LineNumber + 1, exception.BytePositionInLine + 1, cut < 0 ? message : message[..cut]));
     }
 
     private static string Shown(ReadOnlySpan<byte> utf8) => utf8.Length <= MaxShownBytes
@@ -378,8 +375,7 @@ internal ref struct StrictJson
         catch (InvalidOperationException)
         {
             // The reader throws this if an escaped surrogate pair is incomplete.
-            Fail(ApiError.BadRequest(
-                $"\"{Shown(_reader.ValueSpan)}\" has half of a surrogate pair, which is not text"));
+            Fail(ApiError.BadRequest(RequestRefusals.HalfPair(Shown(_reader.ValueSpan))));
             return default;
         }
     }

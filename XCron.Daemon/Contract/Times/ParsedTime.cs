@@ -62,7 +62,7 @@ internal readonly record struct ParsedTime
     /// <param name="shown">The value as a message shows it.</param>
     /// <param name="expected">The allowed values, as a text after "must be".</param>
     /// <param name="code">The code of the error.</param>
-    public ApiError Refusal(string path, Wording shown, Wording expected, int code)
+    public ApiError Refusal(string path, object shown, Wording expected, int code)
     {
         var value = FieldRefusals.WrongValue(path, shown);
 

@@ -44,7 +44,7 @@ internal sealed class TokenRequest(OAuthClient client)
 
             // If both fail, "invalid_client" may only mean that the secret was in the wrong place. Any other error,
             // such as a wrong scope, says more.
-            return reply.Error.Contains("invalid_client", StringComparison.Ordinal) ? other : reply;
+            return reply.IsInvalidClient ? other : reply;
         }
         catch (Exception failure)
         {
@@ -100,6 +100,7 @@ internal sealed class TokenRequest(OAuthClient client)
         return Failed(PlainText.Of(why)) with
         {
             IsRefusal = response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized,
+            IsInvalidClient = fields.GetValueOrDefault("error") == "invalid_client",
             RetryAfter = response.Headers.RetryAfter?.Delta ?? TimeSpan.Zero,
         };
     }
@@ -159,6 +160,9 @@ internal sealed record TokenReply
     /// Whether the status was 400 or 401. The server may then want the secret in the other place, header or form.
     /// </summary>
     public bool IsRefusal { get; init; }
+
+    /// <summary>RFC 6749 §5.2: whether the server could not authenticate the client.</summary>
+    public bool IsInvalidClient { get; init; }
 
     /// <summary>How long the server wants to be left alone.</summary>
     public TimeSpan RetryAfter { get; init; }

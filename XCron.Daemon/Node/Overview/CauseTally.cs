@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State.Runs;
-using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Overview;
 

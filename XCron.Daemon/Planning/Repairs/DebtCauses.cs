@@ -89,7 +89,7 @@ internal static class DebtCauses
     public static Wording Describe(TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone)
     {
         if (task.Ledger is not { } ledger)
-            return "";
+            return Wording.None;
         Debt[] debts = [.. ledger.Outstanding];
         Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
         var groups = named.GroupBy(debt => causeOf(task, debt)).Select(group =>

@@ -1,6 +1,7 @@
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Planning.Repairs;
 
@@ -55,8 +56,14 @@ internal abstract record Repair
         if (time.Latest?.Ended is not { } run)
             return time.Work;
 
+        if (run.Work != Work.None)
+            return run.Work;
+
         // A run of 0.3 has stored no work, so its error must show it.
-        return run.Work == Work.None && ErrorsOf03.IsInDoubt(run.Error) ? Work.InDoubt : run.Work;
+        var error = StoredErrors.CauseOf(run.Error)?.Entry;
+        var isInDoubt = error == RunErrors.MayHaveBeenSent || error == RunErrors.MayHaveBeenSentCut
+            || error == RunErrors.JobSilent || error == RunErrors.JobTimeout;
+        return isInDoubt ? Work.InDoubt : Work.None;
     }
 
     /// <summary>Open this run again.</summary>

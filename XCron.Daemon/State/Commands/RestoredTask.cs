@@ -3,6 +3,8 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Commands;
@@ -67,40 +69,40 @@ internal static class RestoredTask
     /// Clears a value that has no meaning in the task's phase, and returns a warning about it, or null. Nothing depends
     /// on such a value, so it must not keep a backup from being restored.
     /// </summary>
-    public static string? DropUnused(TaskRecordMessage task)
+    public static Wording? DropUnused(TaskRecordMessage task)
     {
         if (task.KeptUntilMs != 0 && task.Phase != (int)TaskPhase.Failed)
         {
             task.KeptUntilMs = 0;
-            return "kept_until is ignored for tasks whose state is not failed.";
+            return ImportRefusals.KeptUntilIgnored;
         }
 
         if (task.Phase != (int)TaskPhase.Paused && Array.Exists(OpenRunsOf(task), static run => run.Held))
         {
             Array.ForEach(OpenRunsOf(task), static run => run.Held = false);
-            return "held is ignored for the open runs of tasks whose state is not paused.";
+            return ImportRefusals.HeldIgnored;
         }
 
         return null;
     }
 
     /// <summary>Returns why no task can have this state, or null. The text names the fields as a backup does.</summary>
-    public static string? Refusal(TaskRecordMessage task, ClusterVersion version)
+    public static Wording? Refusal(TaskRecordMessage task, ClusterVersion version)
     {
         if (task.NextDueMs < 0 || task.QueuedDueMs < 0 || task.NextDelayMs is < 0 or > int.MaxValue)
-            return "the task has a time that no task has";
+            return ImportRefusals.ImpossibleTime;
         if (task.RunsByHand < 0 || task.RunsByHand > task.RunSequence)
-            return $"runs_by_hand must be at most run_sequence ({task.RunSequence})";
+            return ImportRefusals.TooManyByHand(task.RunSequence);
         if ((TaskPhase)task.Phase is not (TaskPhase.Scheduled or TaskPhase.Paused) && HasWork(task))
-            return "the task is finished; must have no due_time, queued_time or open_runs";
+            return ImportRefusals.FinishedWithWork;
         if (task.Phase != (int)TaskPhase.Paused && Array.Exists(OpenRunsOf(task), static run => run.Held))
-            return "open_runs has a run that is held; state must be paused";
+            return ImportRefusals.HeldWithoutPause;
         if (task.KeptUntilMs != 0 && task.Phase != (int)TaskPhase.Failed)
-            return "kept_until is given; state must be failed";
+            return ImportRefusals.KeptWithoutFailure;
         if (task.OpenFailure is { Status: not (int)RunStatus.Failed })
-            return "open_failure.status must be failed";
+            return ImportRefusals.NotFailed("open_failure");
         if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))
-            return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
+            return ImportRefusals.BadTakenTimes(TakenTimes.MaxRanges);
         if (task.Ledger is not null && RefuseDebts(task.Ledger) is { } ofDebts)
             return ofDebts;
         if (RefuseOwnBodies(task) is { } ofBodies)
@@ -108,7 +110,7 @@ internal static class RestoredTask
         if (task.SettledTimes is not null && SettledTimes.Refusal(task.SettledTimes) is { } ofSettledTimes)
             return ofSettledTimes;
         if (task.UnresolvedTimes is not null && !version.Has(Rule.UnresolvedTimes))
-            return $"unresolved_times needs the cluster version {Rule.UnresolvedTimes.Since.Name()}";
+            return ImportRefusals.UnresolvedTooEarly(Rule.UnresolvedTimes.Since.Name());
         if (task.Backfill is not null && BackfillState.Refusal(task.Backfill) is { } ofBackfill)
             return ofBackfill;
         return task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task), version);
@@ -150,14 +152,14 @@ internal static class RestoredTask
             ? run with { Job = job with { Queue = "" } }
             : run;
 
-    private static string? RefuseDebts(LedgerMessage ledger)
+    private static Wording? RefuseDebts(LedgerMessage ledger)
     {
         var debts = LedgerFormat.DebtsOf(ledger);
         var hasOlder = ledger.OlderCount != 0;
         if (debts.Length > Ledger.MaxDebts + (hasOlder ? 1 : 0))
-            return $"debts has {debts.Length} times; must be at most {Ledger.MaxDebts}";
+            return ImportRefusals.TooManyTimes(debts.Length, Ledger.MaxDebts);
         if (debts.Zip(debts.Skip(1)).Any(static pair => pair.First.ScheduledMs >= pair.Second.ScheduledMs))
-            return "debts must be sorted by scheduled_time, and have each time once";
+            return ImportRefusals.UnsortedDebts;
 
         // A full ledger only counts its oldest times. Its first debt then stands for all of them, and must be owed.
         var areOlderFieldsValid = hasOlder
@@ -165,28 +167,28 @@ internal static class RestoredTask
             : ledger.OlderUntilMs == 0;
         return areOlderFieldsValid
             ? null
-            : "ledger.older_count needs ledger.older_until and a first debt that is not dismissed";
+            : ImportRefusals.BadOlderDebts;
     }
 
-    private static string? RefuseOwnBodies(TaskRecordMessage task)
+    private static Wording? RefuseOwnBodies(TaskRecordMessage task)
     {
         if (task is { OwnBodies.Count: 0, OpenRun: null })
             return null;
         var times = task.OwnBodies.Select(static own => own.ScheduledMs).ToHashSet();
         if (times.Count != task.OwnBodies.Count || times.Count > OwnBodies.MaxKept)
-            return $"own_bodies must have each scheduled_time once, and at most {OwnBodies.MaxKept}";
+            return ImportRefusals.BadOwnBodies(OwnBodies.MaxKept);
         foreach (var own in task.OwnBodies)
         {
             if (own.Body.Length is 0 or > OwnBodies.MaxBodyBytes)
-                return $"own_bodies.body_text has {own.Body.Length} bytes; must have 1 to {OwnBodies.MaxBodyBytes}";
+                return ImportRefusals.BadOwnBody(own.Body.Length, OwnBodies.MaxBodyBytes);
             if (own.Failure is { } failure && !IsFailureOfOwnBody(failure, own.ScheduledMs))
-                return "own_bodies.failure must be a failed run with own_body and the same scheduled_time";
+                return ImportRefusals.BadOwnFailure;
         }
 
         var bodiless = Array.Find(OpenRunsOf(task), run => HasOwnBody(run.Marks) && !times.Contains(run.ScheduledMs));
         return bodiless is null
             ? null
-            : $"run {bodiless.Sequence} has own_body; own_bodies must have its scheduled_time";
+            : ImportRefusals.OwnBodyMissing(bodiless.Sequence);
     }
 
     private static bool IsFailureOfOwnBody(FinishedRunMessage run, long scheduledMs) =>
@@ -202,7 +204,7 @@ internal static class RestoredTask
         return version.Has(Rule.SpareRoom) ? OpenRuns.MaxInOrder : OpenRuns.MaxCount;
     }
 
-    private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)
+    private static Wording? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)
     {
         var most = MaxOpenRuns(runs, version);
         var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
@@ -210,20 +212,20 @@ internal static class RestoredTask
         // Before StepsDoneByHand, a backfill went on beside the open run of a step that was done by hand. So an older
         // backup can have several runs of a backfill. Only a cluster with that rule accepts them.
         if (ofBackfill > 1 && !version.Has(Rule.StepsDoneByHand))
-            return $"open_runs has {ofBackfill} runs of a backfill; must be at most 1";
+            return ImportRefusals.TooManyOfBackfill(ofBackfill);
 
         // One run of a backfill does not count towards the limit.
         if (runs.Length - Math.Min(ofBackfill, 1) > most)
-            return $"open_runs has {runs.Length} runs; must be at most {most}";
+            return ImportRefusals.TooManyRuns(runs.Length, most);
 
         var known = new HashSet<long>();
         var byHand = 0;
         foreach (var run in runs)
         {
             if (run.Sequence <= 0 || run.Sequence > task.RunSequence)
-                return $"open_runs has run {run.Sequence}; must be from 1 to run_sequence ({task.RunSequence})";
+                return ImportRefusals.BadSequence(run.Sequence, task.RunSequence);
             if (!known.Add(run.Sequence))
-                return $"open_runs has run {run.Sequence} twice";
+                return ImportRefusals.RunTwice(run.Sequence);
             if (RefuseRun(run) is { } refusal)
                 return refusal;
             if (run is { ByHand: true, Reopened: false })
@@ -232,10 +234,10 @@ internal static class RestoredTask
 
         return byHand <= task.RunsByHand
             ? null
-            : $"open_runs has {byHand} runs by hand; must be at most runs_by_hand ({task.RunsByHand})";
+            : ImportRefusals.TooManyOpenByHand(byHand, task.RunsByHand);
     }
 
-    private static string? RefuseRun(OpenRunMessage run)
+    private static Wording? RefuseRun(OpenRunMessage run)
     {
         // A due time opens its run with the first attempt. Only other runs can still wait for that attempt.
         var isFromSchedule = !run.ByHand && run.AfterRun.Length == 0;
@@ -243,11 +245,11 @@ internal static class RestoredTask
         var hasValidAttempt = run.Attempt > 0 || waitsForFirstAttempt;
         var hasValidTimes = run is { ScheduledMs: > 0, DelayMs: >= 0, RetryAtMs: >= 0 };
         if (!hasValidAttempt || !hasValidTimes)
-            return $"open_runs has run {run.Sequence} with a time or an attempt that no run has";
+            return ImportRefusals.ImpossibleRun(run.Sequence);
         if (run.Failures < 0 || run.Failures > run.Attempt)
-            return $"failures of run {run.Sequence} is {run.Failures}; must be at most attempt ({run.Attempt})";
+            return ImportRefusals.TooManyFailures(run.Sequence, run.Failures, run.Attempt);
         if (run.Job is { AcceptedMs: not 0 } job && (job.Revoked || (job.Stopping && run.RetryAtMs != 0)))
-            return $"the job of run {run.Sequence} has an accept_time; must not be revoked, or stop and be retried";
+            return ImportRefusals.ImpossibleJob(run.Sequence);
         return null;
     }
 }

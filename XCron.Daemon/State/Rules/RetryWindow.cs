@@ -14,7 +14,7 @@ namespace XCron.Daemon.State.Rules;
 /// </summary>
 internal static class RetryWindow
 {
-    public static readonly string NeverSent = RunErrors.NeverSent.English;
+    private static readonly string NeverSent = RunErrors.NeverSent.English;
 
     /// <summary>The last time at which an attempt of the run may begin.</summary>
     public static long LastStartMs(TaskRecord task, OpenRun run, ClusterVersion version)

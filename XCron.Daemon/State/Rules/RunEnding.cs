@@ -22,8 +22,6 @@ internal static class RunEnding
     /// <summary>The node id in a row of the history that no node is responsible for.</summary>
     public const ulong NoNode = 0;
 
-    private static readonly string DeadlineError = RunErrors.Deadline.English;
-
     /// <summary>Moves a run from the open runs into the history, and counts it. The revision stays as it is.</summary>
     public static TaskRecord MoveToHistory(TaskRecord record, FinishedRun run)
     {
@@ -251,9 +249,9 @@ internal static class RunEnding
             : why;
     }
 
-    /// <summary>Whether it is a skip at the deadline. The history stores the reason only as this fixed text.</summary>
+    /// <summary>Whether it is a skip at the deadline. It reads the error, so no rule may use it.</summary>
     public static bool IsSkipAtDeadline(FinishedRun run) =>
-        run.Status == RunStatus.Skipped && run.Error.StartsWith(DeadlineError, StringComparison.Ordinal);
+        run.Status == RunStatus.Skipped && StoredErrors.Is(run.Error, RunErrors.Deadline);
 
     /// <summary>Shortens a text without splitting a surrogate pair.</summary>
     public static string Cut(string text, int mostCharacters)

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
@@ -56,14 +58,13 @@ internal sealed record BackfillState
         };
 
     /// <summary>Returns why no task can have this state, or null. The text names the fields as a backup does.</summary>
-    public static string? Refusal(BackfillStateMessage message)
+    public static Wording? Refusal(BackfillStateMessage message)
     {
         var backfills = message.Backfills;
         if (backfills.Count > MaxKept || backfills.SkipLast(1).Any(static earlier => earlier.Times.Count > 0))
-            return $"backfill.all must have at most {MaxKept} elements, and only the last can have times";
+            return ImportRefusals.TooManyBackfills(MaxKept);
         if (backfills is [.., { Times.Count: > 0 } active] && !IsValid(active))
-            return "the last of backfill.all must have sorted times that fit total and done, and a step among its "
-                + "steps";
+            return ImportRefusals.BadBackfill;
         return null;
     }
 

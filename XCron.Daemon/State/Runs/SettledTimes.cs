@@ -1,6 +1,8 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
@@ -36,7 +38,7 @@ internal sealed class SettledTimes(byte[] encoded)
     /// <summary>
     /// Returns why no task can have these times, or null. The text names the fields as a backup does.
     /// </summary>
-    public static string? Refusal(SettledTimesMessage times)
+    public static Wording? Refusal(SettledTimesMessage times)
     {
         var areValid = EvenTimeList.AreValid(times.Done, UnixTime.LastMs)
             && EvenTimeList.AreValid(times.Dismissed, UnixTime.LastMs)
@@ -44,7 +46,7 @@ internal sealed class SettledTimes(byte[] encoded)
             && TakenTimes.AreValid(times.Forgotten);
         return areValid
             ? null
-            : "each list of settled_times must be sorted and must not overlap, and a row has step and more or neither";
+            : ImportRefusals.BadSettledTimes;
     }
 
     public bool IsDone(long timeMs) => Message.Done.Has(timeMs) || Message.Extra.Has(timeMs);

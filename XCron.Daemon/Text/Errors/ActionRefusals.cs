@@ -53,8 +53,8 @@ internal static class ActionRefusals
         + "now; nothing was sent. To do its work, call runTask with that body",
         "这次执行自带的请求体已不再保留，或任务已改用 GET，没有发送。请用原来的请求体立即执行一次");
 
-    public static readonly Wording TakesNoBody = new(
-        "body or text is given, but the task is a one-time task or has the method GET; leave it out, or create a "
+    public static readonly Wording TakesNoBody = Wording.Marked(
+        "«body» or text is given, but the task is a one-time task or has the method GET; leave it out, or create a "
         + "task for this work",
         "一次性任务和使用 GET 的任务不能另带请求体。请去掉请求体，或另建一个任务");
 
@@ -195,10 +195,10 @@ internal static class ActionRefusals
         + "请忽略它并选择继续执行后续任务");
 
     public static Wording TimeToCome(object? time, object? now) =>
-        new("scheduled_time is {0}; must not be later than now, {1}", "计划时间（{0}）不能晚于现在（{1}）", time, now);
+        new("«scheduled_time» is {0}; must not be later than now, {1}", "计划时间（{0}）不能晚于现在（{1}）", time, now);
 
     public static Wording NotScheduled(object? time, object? nearest) => new(
-        "scheduled_time is {0}, which is not a scheduled time of the task; nothing was changed{1}",
+        "«scheduled_time» is {0}, which is not a scheduled time of the task; nothing was changed{1}",
         "{0} 不是该任务的计划时间，没有做任何修改{1}",
         time, nearest);
 
@@ -299,13 +299,13 @@ internal static class ActionRefusals
         "{0} 可能已完成 {1} 的执行，且只允许尝试一次。请先向服务核实，再重试或忽略它",
         task, time);
 
-    public static readonly Wording OtherPlan = new(
-        "plan is not that of this request, or the chain has changed since its dry run; nothing was started. Make a "
+    public static readonly Wording OtherPlan = Wording.Marked(
+        "«plan» is not that of this request, or the chain has changed since its dry run; nothing was started. Make a "
         + "new dry run, with exact times as since and until",
         "补跑计划与请求不符，或任务链在预览之后有变化，没有启动补跑。请重新预览");
 
     public static Wording RangeMissing(bool isStart) => new(
-        "{0} is missing; give since and until, or cancel",
+        "«{0}» is missing; give since and until, or cancel",
         "缺少补跑的{0}时间",
         isStart ? new Wording("since", "开始") : new Wording("until", "结束"));
 
@@ -321,8 +321,8 @@ internal static class ActionRefusals
     public static readonly Wording NotInBackfill =
         new("the task is no step of a backfill, so there is nothing to cancel", "任务没有在补跑，无需取消");
 
-    public static readonly Wording FollowersNeedPastTime = new(
-        "followers is \"run\", so scheduled_time must be given, and must have passed",
+    public static readonly Wording FollowersNeedPastTime = Wording.Marked(
+        "«followers» is \"run\", so scheduled_time must be given, and must have passed",
         "要继续执行后续任务，必须指定一个已经过去的计划时间");
 
     public static readonly Wording RunningFollowers = new("\"followers\": \"run\"", "继续执行后续任务");
@@ -338,7 +338,7 @@ internal static class ActionRefusals
         task, error);
 
     public static Wording NotDueYet(object? time, object? advice) =>
-        new("scheduled_time is {0}, which has not come yet; {1}", "计划时间（{0}）还没有到。{1}", time, advice);
+        new("«scheduled_time» is {0}, which has not come yet; {1}", "计划时间（{0}）还没有到。{1}", time, advice);
 
     public static readonly Wording DismissUntil =
         new("to dismiss future runs, use until", "要忽略将来的执行，请指定截止时间");
@@ -351,8 +351,8 @@ internal static class ActionRefusals
         "任务已记录 {0} 次执行，达到了上限。请按截止时间一并忽略",
         max);
 
-    public static readonly Wording SkipWithoutOrder = new(
-        "skip is true, but without in_order the time would still be sent; leave skip out",
+    public static readonly Wording SkipWithoutOrder = Wording.Marked(
+        "«skip» is true, but without in_order the time would still be sent; leave skip out",
         "任务没有按顺序执行，这次执行仍会发送，无法跳过");
 
     public static Wording AttemptInProgress(object? run) => new(
@@ -380,4 +380,12 @@ internal static class ActionRefusals
         "no alert address is limited to {0}; add one that ends with #prefix={0} to [alerts] to",
         "没有专属于 {0} 的告警地址，请在 [alerts] to 中添加以 #prefix={0} 结尾的地址",
         prefix);
+
+    public static Wording NoSuchAddress(object? address, object? max, object? prefix) => new(
+        "«address» is {0}; must be 1 to {1}, a position {2}",
+        "«address» 是 {0}，应为 1 到 {1}，即在{2}中的位置",
+        address, max,
+        prefix is null
+            ? new Wording("in [alerts] to", " [alerts] to ")
+            : new Wording("among the addresses for {0}", " {0} 的地址", prefix));
 }

@@ -84,11 +84,11 @@ internal static class ChangeWarnings
     public static Wording RunsAt(bool mayBeMore, object? count, bool isOne, object? times, bool isCut) => new(
         "{0}{1} {2} ({3}{4})",
         "{0}{1} {2}（{3}{4}）",
-        mayBeMore ? new Wording("at least ", "至少 ") : "",
+        mayBeMore ? new Wording("at least ", "至少 ") : Wording.None,
         count,
         isOne ? new Wording("run", "次执行") : new Wording("runs", "次执行"),
         times,
-        isCut ? new Wording(" and later ones", " 等") : "");
+        isCut ? new Wording(" and later ones", " 等") : Wording.None);
 
     public static Wording EndsDebt(object? task) => new(
         "1 run of {0} is unresolved. After this change, done_within no longer reports it.",
@@ -108,7 +108,7 @@ internal static class ChangeWarnings
         runs,
         task,
         isOne ? new Wording("it", "它") : new Wording("them", "它们"),
-        isInOrder ? new Wording(", or later runs keep waiting", "，否则之后的执行会一直等待") : "");
+        isInOrder ? new Wording(", or later runs keep waiting", "，否则之后的执行会一直等待") : Wording.None);
 
     public static Wording ResumeSends(object? task, object? runs, object? wait) => new(
         "After the resume, {0} sends {1}, oldest first.{2}",
@@ -195,7 +195,7 @@ internal static class ChangeWarnings
     public static Wording ChainRunsStay(bool isPaused, object? runs) => new(
         "The waiting runs from its chain will still be sent{0}: {1}. To drop a run, cancel it.",
         "任务链中等待的执行仍会{0}发送：{1}。如不需要，请取消。",
-        isPaused ? new Wording(" when the task is resumed", "在任务恢复后") : "", runs);
+        isPaused ? new Wording(" when the task is resumed", "在任务恢复后") : Wording.None, runs);
 
     public static Wording KeepsOldBody(object? time, object? run) => new(
         "The run of {0} has begun, and its attempts keep sending the old body. To send the new one: xcron retry {1}",
@@ -286,4 +286,39 @@ internal static class ChangeWarnings
         "The run of the task with this name has already begun, so this call adds no run. For a later run, use another "
             + "name.",
         "同名任务已经开始执行，这次调用不会再增加执行。如需稍后再执行，请换一个名称。");
+
+    public static Wording StartsAgain(object? task, long runs) => new(
+        "{0} had finished after {1} {2}. The replace starts it from the beginning, with new run ids. To only change "
+        + "it, use updateTask or xcron update.",
+        "{0} 在执行 {1} 次后已经结束。替换会让它从头开始，并使用新的执行 ID。如果只想修改它，"
+        + "请使用 updateTask 或 xcron update。",
+        task, runs, runs == 1 ? "run" : "runs");
+
+    public static Wording ReplaceEnds(object? fields) => new(
+        "The replace ends what the request does not have: {0}. To change only some fields, use updateTask or xcron "
+        + "update.",
+        "替换会去掉请求中没有的内容：{0}。如果只想修改部分字段，请使用 updateTask 或 xcron update。",
+        fields);
+
+    public static Wording ReplaceChangesZone(object? before, object? after) =>
+        new("The replace changes timezone from {0} to {1}.", "替换会把 timezone 从 {0} 改为 {1}。", before, after);
+
+    public static readonly Wording Rewound = new(
+        "The runs that were sent early are sent again at their times, with the same ids. The service must forget "
+        + "these ids first, or it will take the runs for repetitions and do nothing.",
+        "提前发送过的执行会在各自的时间以相同的 ID 再次发送。服务必须先清除这些 ID，"
+        + "否则会把它们当作重复请求而不做处理。");
+
+    public static readonly Wording NotRewound = new(
+        "Nothing was rewound: the task does not wait beyond its next run.",
+        "无需回退：任务等待的时间没有超过它的下一次执行。");
+
+    public static Wording YearWithoutHolidays(object? year) => new(
+        "holiday_cn has no days for {0}, so that year has no holidays.",
+        "holiday_cn 中没有 {0} 年的日期，因此该年没有节假日。",
+        year);
+
+    public static readonly Wording NoYearPublished = new(
+        "No year in holiday_cn is published yet, so the files add no holidays.",
+        "holiday_cn 中的年份都尚未公布，因此这些文件不会添加节假日。");
 }

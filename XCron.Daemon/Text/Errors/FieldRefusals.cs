@@ -244,4 +244,215 @@ internal static class FieldRefusals
 
     public static Wording WrongHost(object? host, object? expected) =>
         new("«host» is {0}; must be {1}", "«host» 不能是 {0}。请填写：{1}", host, expected);
+
+    public static Wording DefaultFirst(object? first, object? other) =>
+        new("\"{0}\" (the default) or \"{1}\"", "\"{0}\"（默认）或 \"{1}\"", first, other);
+
+    public static Wording DefaultLast(object? other, object? last) =>
+        new("\"{0}\" or \"{1}\" (the default)", "\"{0}\" 或 \"{1}\"（默认）", other, last);
+
+    public static readonly Wording Plan = new("16 hex digits", "16 位十六进制数字");
+
+    public static Wording AnyOf(object? words) => new("one of {0}", "{0} 之一", words);
+
+    public static Wording SpacedIds(object? max) =>
+        new("at most {0} ids with spaces between them", "最多 {0} 个编号，用空格分隔", max);
+
+    public static Wording SpacedNames(object? max) =>
+        new("at most {0} names with spaces between them", "最多 {0} 个名称，用空格分隔", max);
+
+    public static Wording Gaps(object? max) => new(
+        "at most {0} of PREFIX=MILLISECONDS with spaces between them",
+        "最多 {0} 个 PREFIX=MILLISECONDS，用空格分隔",
+        max);
+
+    public static Wording BodyText(object? maxDepth) => new(
+        "a string that holds a JSON object, array or string, nested at most {0} deep",
+        "含有 JSON 对象、数组或字符串的字符串，最多嵌套 {0} 层",
+        maxDepth);
+
+    public static readonly Wording Task =
+        new("an object with the fields of createTask", "含有 createTask 各字段的对象");
+
+    public static Wording OtherQueue(object? name) =>
+        new("the name of a queue other than \"{0}\"", "队列的名称，不能是 \"{0}\"", name);
+
+    public static readonly Wording IpAddress = new("an IP address", "IP 地址");
+
+    public static readonly Wording NodeId = new("a node's id in hex", "十六进制的节点编号");
+
+    public static Wording Secrets(object? digits) =>
+        new("{0} hex digits for each token", "每个令牌 {0} 位十六进制数字", digits);
+
+    public static readonly Wording RunId = new("the id of a run", "执行 ID");
+
+    public static readonly Wording Author = new("the by of a change", "某次修改的 by");
+
+    public static readonly Wording Cursor =
+        new("the data.next_cursor of the previous page", "上一页的 data.next_cursor");
+
+    public static readonly Wording CursorInOrder =
+        new("the data.next_cursor of the previous page, with the same order", "相同排序下，上一页的 data.next_cursor");
+
+    public static readonly Wording LostCluster =
+        new("the name of the problem data_lost in status", "状态中 data_lost 问题的 name");
+
+    public static readonly Wording AlertAddress = new(
+        "an integer, the position of an address in [alerts] to, starting at 1",
+        "整数，即地址在 [alerts] to 中的位置，从 1 开始");
+
+    public static Wording CountWithDefault(object? max, object? byDefault) =>
+        new("an integer, 1 to {0} (default {1})", "1 到 {0} 的整数（默认 {1}）", max, byDefault);
+
+    public static Wording EndOfSteps(object? max) =>
+        new("a time later than from, by at most {0} steps", "晚于 from 的时间，最多相隔 {0} 个 step", max);
+
+    public static readonly Wording Step =
+        new("an integer, a multiple of 10, 10 to 604800", "10 到 604800 的整数，且是 10 的倍数");
+
+    public static readonly Wording PlanOfDryRun = new("the plan of a dry run", "试运行返回的 plan");
+
+    public static readonly Wording ListedRunId = new("the id of a run, as listRuns shows it", "listRuns 显示的执行 ID");
+
+    public static readonly Wording UrlWithoutQuery =
+        new("the beginning of callback.url, without the query", "callback.url 的开头，不含查询参数");
+
+    public static readonly Wording NamePrefix = new("the beginning of the task's name", "任务名称的开头");
+
+    public static readonly Wording RunIdWithExample =
+        new("the id of a run, such as 289057701458138645-1", "执行 ID，如 289057701458138645-1");
+
+    public static readonly Wording UrlPrefix =
+        new("the beginning of callback.url, as it was given", "callback.url 的开头，写法与创建时相同");
+
+    public static readonly Wording ReportToken =
+        new("the header X-Xcron-Report-Token of the callback", "回调的请求头 X-Xcron-Report-Token");
+
+    public static Wording Bytes(object? max) => new("a string of at most {0} bytes", "最多 {0} 字节的字符串", max);
+
+    public static readonly Wording Attempt = new("an integer, 1 or more", "不小于 1 的整数");
+
+    public static readonly Wording ListedError =
+        new("the error of a run, as listRuns shows it", "listRuns 显示的执行错误");
+
+    public static readonly Wording RunIds =
+        new("an array with at least one run_id, as listRuns shows them", "数组，至少含有一个 listRuns 显示的 run_id");
+
+    public static readonly Wording RunOfTask = new(
+        "the run_id of one of the task's runs, such as \"289057701458138645-1\"",
+        "该任务某次执行的 run_id，如 \"289057701458138645-1\"");
+
+    public static Wording Characters(object? max) => new("1 to {0} characters", "1 到 {0} 个字符", max);
+
+    public static readonly Wording Action = new(
+        "\"pause\", \"resume\", \"delete\", \"retry\" or \"dismiss\"",
+        "\"pause\"、\"resume\"、\"delete\"、\"retry\" 或 \"dismiss\"");
+
+    public static Wording TaskIds(object? max) => new(
+        "an array of at most {0} ids, or of elements from list_ids",
+        "数组，最多含有 {0} 个任务编号或 list_ids 返回的元素",
+        max);
+
+    public static Wording Texts(object? max, object? each) =>
+        new("an array of at most {0} texts, each {1}", "最多 {0} 个文本的数组，每个都是：{1}", max, each);
+
+    public static Wording TooManyElements(object? path, object? expected) =>
+        new("«{0}» has too many elements; must be {1}", "«{0}» 的元素过多。请填写：{1}", path, expected);
+
+    public static Wording Tasks(object? max) => new("an array of at most {0} tasks", "最多 {0} 个任务的数组", max);
+
+    public static readonly Wording Order = new(
+        "one of id (the default), next_run, name, last_failure, slowdown",
+        "id（默认）、next_run、name、last_failure、slowdown 之一");
+
+    public static readonly Wording Tag =
+        new("a tag's name and value such as team:payments", "标签的名称和值，如 team:payments");
+
+    public static readonly Wording PausedBy =
+        new("the paused_by of a task, such as restore", "任务的 paused_by，如 restore");
+
+    public static readonly Wording PauseTime = new("the pause_time of a task", "任务的 pause_time");
+
+    public static Wording Twice(object? path) =>
+        new("field \"«{0}»\" is given twice", "字段 \"«{0}»\" 出现了两次", path);
+
+    public static Wording FromZero(object? max) => new("an integer, from 0 to {0}", "0 到 {0} 的整数", max);
+
+    public static readonly Wording UnixSeconds =
+        new("unix seconds such as 1581823751.042", "Unix 秒数，如 1581823751.042");
+
+    public static Wording UnixTimes(object? max) =>
+        new("an array of at most {0} times in unix seconds", "最多 {0} 个时间（Unix 秒数）的数组", max);
+
+    public static Wording SecondsFromZero(object? max) =>
+        new("a number of seconds, from 0 to {0}", "0 到 {0} 的秒数", max);
+
+    public static Wording Objects(object? max) => new("an array of at most {0} objects", "最多 {0} 个对象的数组", max);
+
+    public static Wording PeriodicTasks(object? max) =>
+        new("an array of at most {0} periodic tasks with names", "最多 {0} 个有名称的周期任务的数组", max);
+
+    public static Wording Queues(object? max) => new("an array of at most {0} queues", "最多 {0} 个队列的数组", max);
+
+    public static Wording Calendars(object? max) =>
+        new("an array of at most {0} calendars", "最多 {0} 个日历的数组", max);
+
+    public static readonly Wording PlanOfRequest =
+        new("the plan that a dry run of this request has returned", "试运行此请求时返回的 plan");
+
+    public static Wording Weekdays(object? names) => new("an array of \"{0}\"", "由 \"{0}\" 组成的数组", names);
+
+    public static readonly Wording Callback = new("an object with at least url", "至少含有 url 的对象");
+
+    public static readonly Wording Retry = new(
+        "an object of for, or of max_attempts, min_backoff and max_backoff",
+        "含有 for，或含有 max_attempts、min_backoff 和 max_backoff 的对象");
+
+    public static readonly Wording Async =
+        new("an object of timeout, heartbeat and must_report", "含有 timeout、heartbeat 和 must_report 的对象");
+
+    public static readonly Wording HolidayFiles = new(
+        "an array of yearly files of holiday-cn, each an object with year and days",
+        "holiday-cn 年度文件的数组，每个文件是含有 year 和 days 的对象");
+
+    public static readonly Wording Holidays =
+        new("an array of objects with date and isOffDay", "含有 date 和 isOffDay 的对象的数组");
+
+    public static readonly Wording Holiday = new("a date such as \"2026-10-01\"", "日期，如 2026-10-01");
+
+    public static Wording HolidayTwice(object? date) => new(
+        "«holiday_cn» has {0:O} twice in one file; must be either off or not",
+        "«holiday_cn» 的一个文件中，{0:O} 出现了两次。它只能是休息日或工作日之一",
+        date);
+
+    public static Wording TwiceInDay(object? path) =>
+        new("«{0}» is given twice in one day; remove one", "«{0}» 在同一天中出现了两次，请去掉一个", path);
+
+    public static Wording StrayHoliday(object? date, object? year) => new(
+        "«holiday_cn» has {0:O} in the file of {1}; must be near that year",
+        "«holiday_cn» 中 {1} 年的文件含有 {0:O}，日期应在该年前后",
+        date, year);
+
+    public static Wording YearTwice(object? year) => new(
+        "«holiday_cn» has two files of {0}; must have one for each year",
+        "«holiday_cn» 有两个 {0} 年的文件，每年只能有一个",
+        year);
+
+    public static Wording Strings(object? max) =>
+        new("an object of at most {0} strings", "最多含有 {0} 个字符串的对象", max);
+
+    public static Wording EntryNoString(object? value) =>
+        new("is {0}; must be a string", "值是 {0}，应为字符串", value);
+
+    public static readonly Wording Family = new(
+        "a family as listFamilies shows it, such as order/*/cancel",
+        "listFamilies 显示的任务族，如 order/*/cancel");
+
+    public static readonly Wording NamePattern = new(
+        "a pattern of 1 to 128 characters such as order/*/cancel, where * is any text without a /",
+        "1 到 128 个字符的模式，如 order/*/cancel，其中 * 代表不含 / 的任意文本");
+
+    public static readonly Wording TimeOfOption = new(
+        "a time such as \"2026-12-24 08:00\", 2026-12-24, yesterday, 08:00 (today) or 2h (ago)",
+        "时间，如 \"2026-12-24 08:00\"、2026-12-24、yesterday、08:00（今天）或 2h（之前）");
 }

@@ -4,10 +4,10 @@ namespace XCron.Daemon.Text.Errors;
 internal static class GuessRefusals
 {
     public static Wording UnknownField(object? path, object? advice) =>
-        new("unknown field \"{0}\"{1}", "未知字段 \"{0}\"{1}", path, advice);
+        new("unknown field \"«{0}»\"{1}", "未知字段 \"«{0}»\"{1}", path, advice);
 
     public static Wording UnknownParameter(object? name, object? advice) =>
-        new("unknown query parameter \"{0}\"{1}", "未知的查询参数 \"{0}\"{1}", name, advice);
+        new("unknown query parameter \"«{0}»\"{1}", "未知的查询参数 \"«{0}»\"{1}", name, advice);
 
     public static Wording Then(object? advice) => new("; {0}", "，{0}", advice);
 

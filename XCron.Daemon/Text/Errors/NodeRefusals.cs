@@ -3,6 +3,9 @@ namespace XCron.Daemon.Text.Errors;
 /// <summary>Why a node refuses a caller, or cannot serve a call.</summary>
 internal static class NodeRefusals
 {
+    /// <summary>A part of the refusals of a write. An import replaces it, because it makes many writes.</summary>
+    public static readonly Wording NothingWritten = new("nothing was written", "没有写入任何内容");
+
     public static readonly Wording ThisCall = new("this call", "此操作");
 
     public static Wording LacksRole(object? role, object? what, object? needed) =>
@@ -93,11 +96,12 @@ internal static class NodeRefusals
 
     public static readonly Wording NoLeader = new(
         "no leader within request_timeout, or this node was removed from its cluster (its /readyz says which); "
-        + "nothing was written, try again or use another node",
-        "集群没有领导者，或本节点已被移出集群（见 /readyz）。没有写入任何内容，请重试或改用其他节点");
+        + "{0}, try again or use another node",
+        "集群没有领导者，或本节点已被移出集群（见 /readyz）。{0}，请重试或改用其他节点",
+        NothingWritten);
 
     public static readonly Wording Stopping =
-        new("the node is stopping; nothing was written, try again", "节点正在停止，没有写入任何内容，请重试");
+        new("the node is stopping; {0}, try again", "节点正在停止，{0}，请重试", NothingWritten);
 
     public static readonly Wording Unconfirmed = new(
         "no majority confirmed the change within request_timeout; the outcome is unknown: the change may be "
@@ -105,25 +109,29 @@ internal static class NodeRefusals
         "多数节点未能及时确认，结果未知：修改可能已经写入，也可能稍后写入。请先检查再重试");
 
     public static readonly Wording Overloaded = new(
-        "too many changes are waiting to be written; nothing was written, try again",
-        "等待写入的修改过多，没有写入任何内容，请重试");
+        "too many changes are waiting to be written; {0}, try again",
+        "等待写入的修改过多，{0}，请重试",
+        NothingWritten);
 
     public static readonly Wording DiskFull = new(
-        "the disk is full, or the node cannot open more files; nothing was written",
-        "磁盘已满，或节点无法打开更多文件，没有写入任何内容");
+        "the disk is full, or the node cannot open more files; {0}",
+        "磁盘已满，或节点无法打开更多文件，{0}",
+        NothingWritten);
 
     public static Wording MemoryFull(bool isForecast, long bytes, long maxBytes, object? node) => new(
-        "tasks {0} {1} bytes of memory; must be below {2}, the max_task_memory_bytes of {3}. Nothing was written; "
-        + "delete tasks, or give that node more memory",
+        "tasks {0} {1} bytes of memory; must be below {2}, the max_task_memory_bytes of {3}; {4}. "
+        + "Delete tasks, or give that node more memory",
         "任务{0} {1} 字节内存，而 {3} 的上限（max_task_memory_bytes）是 {2}。请删除一些任务，或增加该节点的内存",
-        isForecast ? new Wording("would use", "将占用") : new Wording("use", "已占用"), bytes, maxBytes, node);
+        isForecast ? new Wording("would use", "将占用") : new Wording("use", "已占用"), bytes, maxBytes, node,
+        NothingWritten);
 
     public static readonly Wording TooLargeForLog =
-        new("the change is too large for the log; nothing was written", "修改过大，无法写入日志");
+        new("the change is too large for the log; {0}", "修改过大，无法写入日志", NothingWritten);
 
     public static readonly Wording NoMajority = new(
-        "no leader or no majority within request_timeout; nothing was written, try again",
-        "领导者或多数节点未能及时响应，没有写入任何内容，请重试");
+        "no leader or no majority within request_timeout; {0}, try again",
+        "领导者或多数节点未能及时响应，{0}，请重试",
+        NothingWritten);
 
     public static Wording BelowFloor(object? obstacle) => new(
         "this node waits for the upgrade of the others: {0}. Nothing was written",
@@ -186,4 +194,43 @@ internal static class NodeRefusals
 
     public static readonly Wording NoAccessToken =
         new("it is a refresh token or a logout token; send the access token", "它是刷新令牌或登出令牌，请发送访问令牌");
+
+    public static readonly Wording CrossSite = new(
+        "a browser sent this request from another site; such requests must have the content type application/json",
+        "浏览器从其他网站发来了该请求，这类请求的内容类型必须是 application/json");
+
+    public static Wording UnknownHostName(object? host) => new(
+        "a browser sent this request to the host name {0}, which is not known to belong to this node; add the name to "
+        + "[auth] allowed_hosts, or configure [auth] api_keys",
+        "浏览器把该请求发往了主机名 {0}，而无法确认它属于本节点。请把它加入 [auth] allowed_hosts，"
+        + "或配置 [auth] api_keys",
+        host);
+
+    public static Wording TooManyReaders(object? max) => new(
+        "this node is stopping, or it already has {0} readers of events with this API key, which is the limit",
+        "本节点正在停止，或此密钥已有 {0} 个事件读取者，达到了上限",
+        max);
+
+    public static Wording OtherCluster(object? header) => new(
+        "this node is not in the cluster that {0} names, so nothing was written; give the client only addresses of "
+        + "one cluster, and restart it",
+        "本节点不属于 {0} 指定的集群，没有写入任何内容。请只给客户端配置同一个集群的地址，然后重启它",
+        header);
+
+    public static readonly Wording ClusterUnknown = new(
+        "this node is starting and does not know its cluster yet, so nothing was written; try again",
+        "本节点正在启动，尚不知道自己属于哪个集群。没有写入任何内容，请重试");
+
+    public static Wording TooManyExports(object? max, bool isBackup) => new(
+        "this node is already writing {0} {1}, which is the limit",
+        "本节点已在写出 {0} 个{1}，达到了上限",
+        max, isBackup ? new Wording("backups", "备份") : new Wording("exports", "导出文件"));
+
+    public static Wording ClientMemoryFull(object? maxBytes) => new(
+        "the current requests and responses use {0} bytes of memory, which is the limit; {1}, try again",
+        "当前的请求和响应已占用 {0} 字节内存，达到了上限。{1}，请重试",
+        maxBytes, NothingWritten);
+
+    public static Wording Undecided(object? why) =>
+        new("{0}. Nothing was written", "本节点尚未确定自己属于哪个集群（{0}），没有写入任何内容", why);
 }

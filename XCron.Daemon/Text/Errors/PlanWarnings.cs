@@ -24,7 +24,7 @@ internal static class PlanWarnings
     public static Wording DropsPeriods(object? calendar, object? dates, bool hasMore, object? advice) => new(
         "The task does not run every day, and the calendar \"{0}\" drops its runs of {1}{2}. {3}",
         "这个任务不是每天执行，而日历 \"{0}\" 会跳过它在 {1}{2} 的执行。{3}",
-        calendar, dates, hasMore ? new Wording(" and later ones", " 等日期") : "", advice);
+        calendar, dates, hasMore ? new Wording(" and later ones", " 等日期") : Wording.None, advice);
 
     public static Wording DeclaredBy(object? set, object? kind) => new(
         "The set {0} has declared this {1}. Change its file too, or its next apply undoes this.",

@@ -91,6 +91,12 @@ internal static class RunErrors
     public static readonly RunError JobTimeout =
         new("job_timeout", "no final report within * s (async.timeout)", "{0} 秒内没有最终报告（async.timeout）");
 
+    public static readonly RunError MayHaveBeenSent =
+        new("in_doubt", "may have been sent: #; not sent again*", "可能已发出：{0}，不再发送{1}");
+
+    /// <summary>What is left of <see cref="MayHaveBeenSent"/> if it was too long to be stored whole.</summary>
+    public static readonly RunError MayHaveBeenSentCut = new("in_doubt", "may have been sent: #", "可能已发出：{0}");
+
     public static readonly RunError NodeLost =
         new("in_doubt", "its node was lost before the outcome was recorded", "节点在记录结果之前失联");
 
@@ -167,7 +173,10 @@ internal static class RunErrors
 
     /// <summary>The entries that are not in the frozen list of patterns. They are tried after that list.</summary>
     public static readonly RunError[] Added =
-        [RetryAfterCut, BeforeRestore, HttpStatus, HungUp, NodeStopped, OwnCertificateExpired, StoppingTooLong];
+    [
+        RetryAfterCut, BeforeRestore, HttpStatus, HungUp, NodeStopped, OwnCertificateExpired, StoppingTooLong,
+        MayHaveBeenSentCut,
+    ];
 }
 
 /// <summary>One kind of stored error, in both languages.</summary>

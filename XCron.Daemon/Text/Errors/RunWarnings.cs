@@ -192,7 +192,7 @@ internal static class RunWarnings
         "The schedule will still send a dismissed run{0}, as set by misfire. To stop that, pause the task, and set "
         + "misfire \"skip\" before the resume.",
         "按迟到执行的设置，已忽略的执行仍会{0}发送。要阻止它，请暂停任务，并在恢复前把迟到的执行设为跳过。",
-        isPaused ? new Wording(" after the resume", "在恢复后") : "");
+        isPaused ? new Wording(" after the resume", "在恢复后") : Wording.None);
 
     public static readonly Wording HungUp = new(
         "xcron hung up, because the response was still open at the timeout; this may have ended the work",
@@ -202,4 +202,12 @@ internal static class RunWarnings
         "Run {0} was retrying. This run has another id, so the service cannot tell that it is the same work.",
         "执行 {0} 此前在重试中。这次执行使用另一个 ID，服务无法识别它们是同一件事。",
         run);
+
+    public static Wording RowsMissing(object? why) => new("Rows may be missing: {0}.", "可能缺少部分记录：{0}。", why);
+
+    public static readonly Wording QueryIsNotKept = new(
+        "url_prefix has a query, so it finds nothing. The history keeps no queries, because they can have secrets. "
+        + "End the prefix before the \"?\".",
+        "url_prefix 含有查询参数，因此找不到任何记录。查询参数可能含有密钥，所以历史记录不保存它们。"
+        + "请让前缀在 \"?\" 之前结束。");
 }

@@ -344,7 +344,7 @@ internal static class ScheduleRefusals
         "日历中没有工作日。请选择每周的工作日，或在截止日期之前指定工作日");
 
     public static Wording TooManyYears(object? first, object? last, object? maxYears) => new(
-        "off and on have dates from {0:O} to {1:O}; must be within {2} calendar years, so leave out the past ones",
+        "«off» and on have dates from {0:O} to {1:O}; must be within {2} calendar years, so leave out the past ones",
         "日期从 {0:O} 到 {1:O}，跨度不能超过 {2} 年，请去掉过去的日期",
         first, last, maxYears);
 

@@ -183,7 +183,7 @@ internal static class TaskRefusals
             "没有要修改的内容");
 
     public static Wording OtherType(object? type, object? stored) => new(
-        "type and format are those of a task of type {0}; must be of type {1}, because you cannot change the type "
+        "«type» and format are those of a task of type {0}; must be of type {1}, because you cannot change the type "
         + "of a task",
         "不能修改任务的类型⟦（从 {1} 改为 {0}）⟧",
         type, stored);
@@ -354,4 +354,73 @@ internal static class TaskRefusals
         + "again, call runTask⟧",
         "不能再修改这个一次性任务的时间：{0}。如需再执行一次，请使用“立即执行”⟦（runTask）⟧",
         why);
+
+    public static readonly Wording NeededCameLater = new(
+        "a task that this one needs or follows was created or changed only after it; send this one again, and list "
+        + "each task after those that it needs",
+        "此任务依赖或跟随的任务在它之后才被创建或修改。请重新发送此任务，并把每个任务排在它依赖的任务之后");
+
+    public static Wording ReplacedIsRunning(object? task) => new(
+        "a run of task {0}, which has this name, is in progress, so the task cannot be replaced; nothing was changed. "
+        + "Wait until the run has ended, or call cancelRun",
+        "使用此名称的任务 {0} 正在执行，不能替换，没有做任何修改。请等待执行结束，或调用 cancelRun",
+        task);
+
+    public static readonly Wording RewindOfFollower = Wording.Marked(
+        "«rewind» is true, but the task runs after another one; rewind the first task of its chain",
+        "«rewind» 不能用于后续任务，请对任务链的第一个任务使用它");
+
+    public static readonly Wording RewindWithWrongClock = Wording.Marked(
+        "«rewind» is true, but the clock of this node is years behind; correct the clock instead",
+        "不能使用 «rewind»：本节点的时钟落后了数年，请先校正时钟");
+
+    public static readonly Wording RewindNotAlone = Wording.Marked(
+        "«rewind» is true; must be the only field besides task_id or name",
+        "«rewind» 为 true 时，除 task_id 或 name 外不能有其他字段");
+
+    public static readonly Wording PeriodicIfPast = Wording.Marked(
+        "«if_past» is \"run\", but a periodic task begins with its next run; leave it out, and use runTask with "
+        + "scheduled_time for a past one",
+        "«if_past» 是 \"run\"，但周期任务从下一次执行开始。请去掉它；要补做过去的执行，"
+        + "请用带 scheduled_time 的 runTask");
+
+    public static readonly Wording RenameOutsideApply = Wording.Marked(
+        "«renamed_from» is given, but only apply takes it; use apply, or rename with updateTask",
+        "只有 apply 接受 «renamed_from»。请使用 apply，或用 updateTask 改名");
+
+    public static readonly Wording ReplaceWithoutName = Wording.Marked(
+        "«if_exists» is \"replace\", but «name» is not given",
+        "«if_exists» 是 \"replace\"，但没有给出 «name»");
+
+    public static Wording NotInUpdate(object? path, object? advice) =>
+        new("an update cannot change «{0}»; {1}", "修改任务时不能更改 «{0}»：{1}", path, advice);
+
+    public static readonly Wording OptionOfCreate = new("it is an option of a create", "它是创建时的选项");
+
+    public static readonly Wording OptionOfApply = new(
+        "it is an option of apply; to rename a task here, send its task_id and the new name",
+        "它是 apply 的选项。要在这里改名，请发送任务的 task_id 和新名称");
+
+    public static Wording CannotReset(object? path, object? expected) => new(
+        "«{0}» is null; must be {1}. In an update, null resets a field, so leave out the fields that you do not want "
+        + "to change",
+        "«{0}» 不能是 null。请填写：{1}。修改任务时，null 表示恢复默认值，所以不想修改的字段请不要发送",
+        path, expected);
+
+    public static Wording OrderOfOneTime(object? path) => new(
+        "«{0}» is set, but a one-time task has only one run; remove it, or use type 1 with a cron expression, "
+        + "done_within, in_order and max_runs 1",
+        "一次性任务只执行一次，不能设置 «{0}»。请清除它，或改用周期任务，并设置 done_within、in_order，"
+        + "把 max_runs 设为 1",
+        path);
+
+    public static readonly Wording DryRunOfItem = Wording.Marked(
+        "«dry_run» is given for one task; must be given for the whole request, if that call takes it",
+        "«dry_run» 不能用于单个任务。如果该操作支持它，请用于整个请求");
+
+    public static Wording TooLargeWithBodies(object? bytes, object? maxBytes) => new(
+        "the task and the bodies that it keeps for its runs would have {0} bytes; must have at most {1} to fit into a "
+        + "restore",
+        "任务连同为其执行保留的请求体将有 {0} 字节，最多允许 {1} 字节，否则无法恢复",
+        bytes, maxBytes);
 }

@@ -144,7 +144,7 @@ internal sealed class BackupTests
         var cut = await _new.Host.PostAsync(Import, string.Join('\n', [.. lines[..3], .. lines]));
 
         Assert.That(whole.Code, Is.Zero, whole.Text);
-        Assert.That(cut.Message, Does.StartWith("the backup is cut off after line 3"));
+        Assert.That(cut.Data.GetProperty("stop").GetProperty("line").GetInt32(), Is.EqualTo(3));
     }
 
     [Test]
@@ -230,7 +230,8 @@ internal sealed class BackupTests
             Assert.That((dry.Code, real.Code), Is.EqualTo((1051, 1051)));
             Assert.That(created, Is.EqualTo(StateFixture.AllOf(_new.State).Count).And.Positive);
             Assert.That(dry.Data.GetProperty("created").GetInt32(), Is.EqualTo(created));
-            Assert.That(real.Message, Does.Contain($"at line {created + 1}:").And.Not.Contain("othing was written"));
+            Assert.That(real.Data.GetProperty("stop").GetProperty("line").GetInt32(), Is.EqualTo(created + 1));
+            Assert.That(real.Message, Does.Not.Contain("othing was written"));
         }
     }
 

@@ -7,6 +7,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
+using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Apply;
@@ -29,20 +30,16 @@ internal sealed class ApplyOperation(
     /// </summary>
     private static readonly int MaxBytes = new RaftOptions().MaxEntryBytes;
 
-    private static readonly ApiError TooLarge = new(
-        ApiCode.TooLarge,
-        $"the request or its changes are larger than {MaxBytes} bytes, the limit of apply; nothing was changed, so "
-        + "split the tasks into several sets");
+    private static readonly ApiError TooLarge = new(ApiCode.TooLarge, ApplyRefusals.TooLarge(MaxBytes));
 
     private static readonly ApiError KeptChanging = new(
         ApiCode.Conflict,
-        "the tasks kept changing during this call; nothing was changed, try again",
+        ApplyRefusals.KeptChanging,
         ApiReason.ConcurrentChange);
 
     private static readonly ApiError Outdated = new(
         ApiCode.Conflict,
-        "the cluster has changed since this plan was made, or the request has; nothing was changed, so look at a new "
-        + "plan",
+        ApplyRefusals.Outdated,
         ApiReason.ConcurrentChange);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, KeptChanging);

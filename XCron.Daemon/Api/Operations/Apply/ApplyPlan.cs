@@ -12,6 +12,7 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Apply;
@@ -68,14 +69,17 @@ internal sealed class ApplyPlan : IDisposable
         {
             var item = ApplyItem.Of(kind, index, json);
             if (json.Span[0] != '{')
-                Report.Refuse(item, ApiError.BadRequest($"the item is {Shown.Text(json.Span)}; must be an object"));
+                Report.Refuse(item, ApiError.BadRequest(ApplyRefusals.NoObject(Shown.Text(json.Span))));
             else if (item.Name is { } name && !_listed.TryAdd((kind, name), index))
-                Report.Refuse(item, ApiError.BadRequest($"name is also that of {kind}s[{_listed[(kind, name)]}]"));
+                RefuseDuplicate(item with { DuplicateOf = _listed[(kind, name)] });
             else
                 items.Add((item, json));
         }
 
         return items;
+
+        void RefuseDuplicate(ApplyItem item) =>
+            Report.Refuse(item, ApiError.BadRequest(ApplyRefusals.NameTwice(kind, item.DuplicateOf)));
     }
 
     /// <summary>Adds the next step, and returns the <see cref="ResultCode"/> that it would have.</summary>
@@ -141,7 +145,7 @@ internal sealed class ApplyPlan : IDisposable
             Batch.Expected.Add(Expectations.OfQueue(queue.Name, before));
             Report.Warn(item, SlotWarnings.OfQueue(_slots, after.MaxConcurrent));
             if (after.IsPaused && !queue.HasPaused)
-                Report.Warn(item, ["The queue is paused, and stays so. To resume it, set paused to false."]);
+                Report.Warn(item, [ApplyRefusals.StaysPaused]);
             if (after == before)
             {
                 Report.CountUnchanged();
@@ -184,7 +188,7 @@ internal sealed class ApplyPlan : IDisposable
     public void Dispose() => Values.Dispose();
 
     private static ApiError? RefuseDryRun(CalendarJson read) => read.IsDryRun
-        ? ApiError.BadRequest("dry_run is given for one calendar; must be given for the whole request")
+        ? ApiError.BadRequest(ApplyRefusals.DryRunOfCalendar)
         : null;
 
     /// <summary>

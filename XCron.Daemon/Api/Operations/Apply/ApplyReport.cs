@@ -1,22 +1,15 @@
-using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 
 /// <summary>Collects the changes, errors and warnings of an apply.</summary>
-internal sealed partial class ApplyReport
+internal sealed class ApplyReport
 {
     private static readonly string[] Kinds = [ApplyItem.Calendar, ApplyItem.Queue, ApplyItem.Task];
-
-    private static readonly HashSet<string> KnownFields =
-    [
-        .. TaskFields.All.Select(static field => field.Path), .. QueueJson.Fields.Names,
-        .. CalendarJson.Request.Names,
-    ];
 
     private readonly List<ApplyChange> _changes = [];
     private readonly List<(ApplyItem Item, ApiError Error)> _errors = [];
@@ -33,8 +26,12 @@ internal sealed partial class ApplyReport
                 return null;
             var (item, first) = SortedErrors.First();
             var others = _errors.Count - 1;
-            var more = others == 0 ? "" : $"; data.errors has this error and {others} more";
-            return first with { Text = $"{item}: {first.Message}. Nothing was changed" + more };
+            var more = others == 0 ? null : ApplyRefusals.MoreErrors(others);
+            return first with
+            {
+                Text = ApplyRefusals.NothingChanged(item, first.Text, more),
+                Field = item.PathOf(first.Field),
+            };
         }
     }
 
@@ -90,25 +87,10 @@ internal sealed partial class ApplyReport
         Kind = item.Kind,
         Index = item.Index,
         Name = item.Name,
-        Field = FieldOf(error),
+        Field = error.Field,
         Code = error.Code,
         Reason = error.Reason,
-        Message = error.Message,
+        Message = error.Text,
+        DuplicateOf = item.DuplicateOf,
     };
-
-    /// <summary>The path of the field that an error is about, or null.</summary>
-    private static string? FieldOf(ApiError error)
-    {
-        if (error.Code == ApiCode.UnknownTimezone)
-            return TaskFields.Timezone.Path;
-        var groups = NamedField().Match(error.Message).Groups;
-        if (groups["quoted"].Success)
-            return groups["quoted"].Value;
-        var firstWord = groups["first"].Value;
-        return KnownFields.Contains(firstWord) ? firstWord : null;
-    }
-
-    /// <summary>A message about a field begins with that field.</summary>
-    [GeneratedRegex("""^(?:(?:unknown )?field "(?<quoted>[^"]+)"|(?<first>[a-z_.]+))""")]
-    private static partial Regex NamedField();
 }

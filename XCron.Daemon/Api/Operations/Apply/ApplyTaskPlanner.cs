@@ -207,20 +207,13 @@ internal sealed class ApplyTaskPlanner
 
         // Here, the record is the task that the item renames, or null.
         if (errors.Count == 0 && record is not null && IsRenamedBack(record, renamedFrom))
-        {
-            _plan.Report.Warn(
-                item,
-                [
-                    $"{record.Definition.Name} had this name before, so it is renamed back. It keeps its id and its "
-                        + "days. To get a new task instead, delete it first.",
-                ]);
-        }
+            _plan.Report.Warn(item, [ApplyRefusals.RenamedBack(record.Definition.Name)]);
 
         record ??= _state.FindHolder(item.Name);
         if (record is not null && DescribeIfForeign(record) is { } foreign)
         {
             var field = record.Definition.Name == item.Name ? "name" : TaskFields.RenamedFrom.Path;
-            errors.Add(new ApiError(ApiCode.Conflict, $"{field} belongs to {foreign}", ApiReason.NameTaken));
+            errors.Add(new ApiError(ApiCode.Conflict, ApplyRefusals.BelongsTo(field, foreign), ApiReason.NameTaken));
         }
 
         return new ReadTask(item, task, record, renamedFrom, errors);
@@ -273,10 +266,7 @@ internal sealed class ApplyTaskPlanner
         }
 
         if (planned is not null && _renames.FindOldNameIn(planned.Definition.Span) is { } old)
-        {
-            errors.Add(ApiError.BadRequest(
-                $"format or needs has {old}, which the request renames; write {_renames.NewNameOf(old)} there"));
-        }
+            errors.Add(ApiError.BadRequest(ApplyRefusals.UsesOldName(old, _renames.NewNameOf(old))));
 
         errors.ForEach(error => _plan.Report.Refuse(item, error));
         if (planned is not null && errors.Count == 0)
@@ -305,7 +295,7 @@ internal sealed class ApplyTaskPlanner
         if (TaskWarnings.OfEnd(planned.After!, _nowMs) is { } ended)
             _plan.Report.Warn(item, [ended]);
         else if (record is { IsFinished: true } && !planned.MovesRuns)
-            _plan.Report.Warn(item, ["The task has finished and does not run. Change end_at or max_runs to go on."]);
+            _plan.Report.Warn(item, [ApplyRefusals.HasFinished]);
         if (planned.Steps.Count == 0)
             _plan.Report.CountUnchanged();
     }
@@ -347,16 +337,16 @@ internal sealed class ApplyTaskPlanner
     /// <summary>
     /// Describes an existing task that the request may not change. Returns null if the request may change it.
     /// </summary>
-    private string? DescribeIfForeign(TaskRecord record)
+    private Wording? DescribeIfForeign(TaskRecord record)
     {
         var set = record.Definition.Set;
         if (record.Definition.Type != TaskType.Periodic)
-            return "a one-time task; choose another name, or delete that task";
+            return ApplyRefusals.OneTimeTask;
         if (set.IsEmpty)
-            return _request.Adopts ? null : "a task of no set; to take it over, apply with adopt";
+            return _request.Adopts ? null : ApplyRefusals.TaskOfNoSet;
         if (set.SequenceEqual(_set))
             return null;
-        return $"a task of the set {Shown.Text(set)}; choose another name, or change its set with updateTask";
+        return ApplyRefusals.TaskOfOtherSet(Shown.Text(set));
     }
 
     /// <summary>Updates the tasks that follow or need a renamed task, and that the request does not declare.</summary>
@@ -372,8 +362,7 @@ internal sealed class ApplyTaskPlanner
             {
                 _plan.Report.Refuse(item with { Name = null }, new ApiError(
                     ApiCode.Conflict,
-                    "a renamed task is followed or needed by a task that has no name, or that this key does not see; "
-                    + "give that task a name, or use a key that sees it",
+                    ApplyRefusals.UnseenDependent,
                     ApiReason.HasFollowers));
             }
             else if (!_plan.Lists(ApplyItem.Task, item.Name!) && !_tasks.ContainsKey(item.Name!))
@@ -381,7 +370,7 @@ internal sealed class ApplyTaskPlanner
                 var updated = _renames.WithNewNames(record!);
                 _tasks[item.Name!] = new PlannedItem(item, new PlannedTask(record, updated, [UpdateTo(updated)]));
                 _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, record));
-                _plan.Report.Warn(item, ["It follows or needs a renamed task. Declare it with the new name."]);
+                _plan.Report.Warn(item, [ApplyRefusals.FollowsRenamed]);
             }
         }
     }
@@ -403,12 +392,7 @@ internal sealed class ApplyTaskPlanner
 
         foreach (var (item, _) in created.Take(MaxNamed))
         {
-            _plan.Report.WarnOfEffects(
-                item,
-                [
-                    $"This creates {item.Name}, and no longer declares {string.Join(", ", dropped)}. If that is the "
-                        + "same job, give it renamed_from. A new task has other run ids, so a day can be done twice.",
-                ]);
+            _plan.Report.WarnOfEffects(item, [ApplyRefusals.MayBeRename(item.Name, string.Join(", ", dropped))]);
         }
 
         return true;
@@ -485,8 +469,7 @@ internal sealed class ApplyTaskPlanner
                 when _plan.Lists(ApplyItem.Calendar, definition.Calendar!.Value.Name) => null,
             ResultCode.HasFollowers => new ApiError(
                 ApiCode.Conflict,
-                $"prune would delete this task, but other tasks run after it: {FollowersOf(item.Name!, task.Before!)}; "
-                + "list it, or change their format",
+                ApplyRefusals.PrunedHasFollowers(FollowersOf(item.Name!, task.Before!)),
                 ApiReason.HasFollowers),
             ResultCode.JobAtWork => _plan.State.ErrorOf(code, new TaskKey(task.Before!.Id, null)),
             _ => StateErrors.ErrorWithoutState(code, definition),
@@ -494,14 +477,14 @@ internal sealed class ApplyTaskPlanner
     }
 
     /// <summary>The followers that a pruned task would still have.</summary>
-    private string FollowersOf(string name, TaskRecord record)
+    private Wording FollowersOf(string name, TaskRecord record)
     {
         var unplanned = record.Followers.Select(_state.Find).OfType<TaskRecord>().Select(DebtWarnings.NameOf)
             .Where(follower => !_tasks.ContainsKey(follower));
         var planned = _tasks.Where(pair => pair.Value.Task.Definition.View.After?.Name == name)
             .Select(static pair => pair.Key);
         var names = planned.Concat(unplanned).Take(MaxNamed);
-        return string.Join(", ", names.DefaultIfEmpty(ActionRefusals.UnseenTasks.English));
+        return Wording.Join(", ", "、", names.Select(Wording.Same).DefaultIfEmpty(ActionRefusals.UnseenTasks));
     }
 
     /// <summary>An item as it was read.</summary>

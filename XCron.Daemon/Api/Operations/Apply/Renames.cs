@@ -5,6 +5,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 
@@ -58,7 +59,7 @@ internal sealed class Renames(ApplyPlan plan, string set)
     {
         task = from.Length == 0 ? null : _state.FindHolder(from);
         if (from.Length > 0 && plan.Lists(ApplyItem.Task, from))
-            return ApiError.BadRequest($"renamed_from is {from}, which the request declares too; leave one out");
+            return ApiError.BadRequest(ApplyRefusals.OldNameDeclared(from));
 
         // If only the new name has a task, there is nothing to rename.
         var isNameTaken = _state.FindHolder(name) is not null;
@@ -66,7 +67,7 @@ internal sealed class Renames(ApplyPlan plan, string set)
         {
             return task is null ? null : new ApiError(
                 ApiCode.Conflict,
-                $"renamed_from is {from}, but both names have a task; delete one of them",
+                ApplyRefusals.BothNamesTaken(from),
                 ApiReason.NameTaken);
         }
 
@@ -76,7 +77,7 @@ internal sealed class Renames(ApplyPlan plan, string set)
         if (task is null)
             return null;
         if (IsRenamed(task.Definition.Name))
-            return ApiError.BadRequest($"renamed_from is {from}, which another task of the request takes over already");
+            return ApiError.BadRequest(ApplyRefusals.TakenOverTwice(from));
         Add(task, name);
         return null;
     }

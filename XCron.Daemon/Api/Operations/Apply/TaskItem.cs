@@ -4,6 +4,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Apply;
@@ -16,9 +17,7 @@ internal static class TaskItem
 {
     private const int MaxErrors = 10;
 
-    private static readonly ApiError NotPeriodic = new(
-        ApiCode.BadType,
-        "type is 2, or format is a timestamp; apply takes only periodic tasks, so use createTask for this one");
+    private static readonly ApiError NotPeriodic = new(ApiCode.BadType, ApplyRefusals.NotPeriodic);
 
     /// <summary>Reads the item as a task of the set. Returns its errors.</summary>
     public static List<ApiError> Read(ReadOnlyMemory<byte> item, byte[] set, ref TaskDraft task)
@@ -40,8 +39,7 @@ internal static class TaskItem
         if (task.Has(TaskFields.Set) && !task.Bytes(TaskFields.Set).SequenceEqual(set))
         {
             errors.Add(ApiError.BadRequest(
-                $"set is {Shown.Text(task.Bytes(TaskFields.Set))}; must be the set of the request, {Shown.Text(set)}, "
-                + "or be left out"));
+                ApplyRefusals.OtherSet(Shown.Text(task.Bytes(TaskFields.Set)), Shown.Text(set))));
         }
 
         task.Set(TaskFields.Set, set);

@@ -2,6 +2,8 @@ using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -24,7 +26,7 @@ internal static class BackfillTables
         .Times("left_out", BackfillState.MaxTimes, step => step.LeftOut);
 
     private static readonly LineTable<Backfill> Item = new LineTable<Backfill>("backfill.all.")
-        .Text("plan", "16 hex digits", one => one.Plan.ToString("x16", CultureInfo.InvariantCulture), TrySetPlan)
+        .Text("plan", FieldRefusals.Plan, one => one.Plan.ToString("x16", CultureInfo.InvariantCulture), TrySetPlan)
         .Time("since", one => one.SinceMs, (one, value) => one.SinceMs = value).Required()
         .Time("until", one => one.UntilMs, (one, value) => one.UntilMs = value).Required()
         .Count("first_sequence", one => one.FirstSequence, (one, value) => one.FirstSequence = value)
@@ -38,9 +40,7 @@ internal static class BackfillTables
         .List("steps", BackfillState.MaxSteps, Step, one => one.Steps)
         .Integer("step", BackfillState.MaxSteps, one => one.Step, (one, value) => one.Step = value)
             .Doc("The index of the step that has the turn.")
-        .Text(
-            "stopped_by", $"one of {string.Join(", ", Causes)}",
-            one => one.StoppedBy, TrySetStoppedBy);
+        .Text("stopped_by", FieldRefusals.AnyOf(Wording.List(Causes)), one => one.StoppedBy, TrySetStoppedBy);
 
     public static LineTable<BackfillStateMessage> State { get; } = new LineTable<BackfillStateMessage>("backfill.")
         .TaskId("first_task_id", state => state.FirstTask, (state, value) => state.FirstTask = value)

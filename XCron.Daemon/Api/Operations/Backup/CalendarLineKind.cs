@@ -4,6 +4,7 @@ using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -15,7 +16,7 @@ internal sealed class CalendarLineKind : ILineKind
 
     private static readonly LineTable<RestoreItem> Line = new LineTable<RestoreItem>("")
         .Add(
-            new(Name, FieldType.Object, "an object") { Fields = static () => CalendarJson.Stored },
+            new(Name, FieldType.Object, FieldRefusals.AnObject) { Fields = static () => CalendarJson.Stored },
             has: static _ => true,
             write: static (line, item) => Write(line.Json, item.Calendar),
             read: Read)

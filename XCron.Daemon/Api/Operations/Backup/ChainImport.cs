@@ -11,6 +11,7 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -81,13 +82,12 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     private static string NameOf(TaskRecordMessage task) => task.Definition.View.Name;
 
-    private static ApiError CannotReplace(TaskRecordMessage task, string why) => new(
-        ApiCode.Conflict, $"\"{NameOf(task)}\" cannot be replaced, and the tasks linked to it stay as they are: {why}",
+    private static ApiError CannotReplace(TaskRecordMessage task, Wording why) => new(
+        ApiCode.Conflict, ImportRefusals.CannotReplace(NameOf(task), why),
         ApiReason.LimitReached);
 
-    private static string WarnOfRename(KeyValuePair<string, TaskRecord> renamed) =>
-        $"\"{renamed.Key}\" replaces \"{renamed.Value.Definition.Name}\", which is the same task under another name. "
-        + "Before you resume it, apply its set again or restart the application that declares it.";
+    private static Wording WarnOfRename(KeyValuePair<string, TaskRecord> renamed) =>
+        ImportRefusals.ReplacesRenamed(renamed.Key, renamed.Value.Definition.Name);
 
     private static ReplacedTask Describe(TaskRecord task, TaskRecord replaced, Succession succession) => new()
     {
@@ -171,16 +171,12 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         if (replaced is not null)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
-                return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
+                return CannotReplace(line, ImportRefusals.TooManyDebts);
             restored = TakeOver(restored, replaced, nowMs, out var succession);
             Expect(command, replaced, isReplaced: true);
             shown.Add(Describe(restored, replaced, succession));
             if (succession.MayLackMakeUps)
-            {
-                report.Warn(
-                    $"\"{NameOf(line)}\" has had runs by hand, and no longer remembers all its runs. If one made up a "
-                    + "time from before the task was declared again, dismiss that time before you resume the task.");
-            }
+                report.Warn(ImportRefusals.MayLackMakeUps(NameOf(line)));
         }
 
         // If the backup is from Monday, and the predecessor succeeded on Tuesday, the follower owes Tuesday.
@@ -207,7 +203,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
         command.Items.Add(new RestoreItem { Task = message });
         return RestoredTask.Refusal(message, state.Tasks.Version) is { } why
-            ? CannotReplace(line, $"with the runs of both, {why}")
+            ? CannotReplace(line, ImportRefusals.WithRunsOfBoth(why))
             : null;
     }
 
@@ -256,10 +252,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
                 var isReplacedToo = command.Expected.Any(expected => expected.Replace && expected.TaskId == id.Value);
                 if (isReplacedToo)
                     continue;
-                return CannotReplace(
-                    item.Task,
-                    $"it is called \"{replaced.Definition.Name}\" here, and task {id} follows or needs that name; "
-                    + "delete that task first");
+                return CannotReplace(item.Task, ImportRefusals.NameStillNeeded(replaced.Definition.Name, id));
             }
         }
 

@@ -8,6 +8,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -27,7 +28,7 @@ internal sealed class ChangeLineKind : ILineKind
     private const int AnyLength = int.MaxValue;
 
     private static readonly ApiError BadValues =
-        ApiError.BadRequest($"{Name}.before and {Name}.after must be strings that contain a JSON object");
+        ApiError.BadRequest(ImportRefusals.BadValues(Name));
 
     private static readonly LineTable<ChangeEntry> Entry = new LineTable<ChangeEntry>($"{Name}.")
         .Count("order", one => one.Order, (one, value) => one.Order = value).Required()
@@ -46,9 +47,9 @@ internal sealed class ChangeLineKind : ILineKind
         .Count("debts", one => one.Debts, (one, value) => one.Debts = value)
         .Flag("summary", one => one.IsSummary, (one, value) => one.IsSummary = value)
         .Count("count", one => one.Count, (one, value) => one.Count = value)
-        .Text("task_ids", $"at most {MaxTasks} ids with spaces between them", IdsOf, TrySetIds)
+        .Text("task_ids", FieldRefusals.SpacedIds(MaxTasks), IdsOf, TrySetIds)
             .Doc("The first periodic tasks of a summary.")
-        .Text("names", $"at most {ChangeSummary.MaxNames} names with spaces between them", NamesOf, TrySetNames)
+        .Text("names", FieldRefusals.SpacedNames(ChangeSummary.MaxNames), NamesOf, TrySetNames)
         .Text(
             "before", AnyLength,
             one => one.Before.ToStringUtf8(), (one, value) => one.Before = ByteString.CopyFromUtf8(value))
@@ -63,7 +64,7 @@ internal sealed class ChangeLineKind : ILineKind
             .Doc("before and after in the short form that xcron stores. It is ignored if it differs from them.")
         .Flag("after_forgotten", line => line.Change.HasForgotten, (line, value) => line.Change.HasForgotten = value)
             .Doc("Only with the oldest entry: whether there were changes before it.")
-        .Text("gaps", $"at most {Journal.MaxGaps} of PREFIX=MILLISECONDS with spaces between them", GapsOf, TrySetGaps)
+        .Text("gaps", FieldRefusals.Gaps(Journal.MaxGaps), GapsOf, TrySetGaps)
             .Doc("Only with the oldest entry: until when entries of names with each prefix were dropped.");
 
     public static ChangeLineKind Instance { get; } = new();

@@ -9,6 +9,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -40,8 +41,7 @@ internal sealed partial class DeferredTasks(
     /// <summary>Stands for a predecessor that does not exist. Its follower joins the task that gets the name.</summary>
     private const long AbsentId = long.MaxValue;
 
-    private static readonly ApiError Cycle = new(
-        ApiCode.BadExpression, "the task runs after itself, directly or through others; a chain must have no cycle");
+    private static readonly ApiError Cycle = new(ApiCode.BadExpression, ImportRefusals.Cycle);
 
     private static readonly List<int> NoFollowers = [];
 

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -15,7 +16,7 @@ internal sealed class FailureLineKind : ILineKind
     private const string Name = BackupLines.FailureKey;
     private const int MaxTextCharacters = FailureLog.MaxUrlCharacters;
 
-    private static readonly ApiError NotFailed = ApiError.BadRequest($"{Name}.status must be failed");
+    private static readonly ApiError NotFailed = ApiError.BadRequest(ImportRefusals.NotFailed(Name));
 
     private static readonly LineTable<Failure> Line = new LineTable<Failure>("")
         .Object(Name, RunTables.Finished($"{Name}."), line => line.Run, (line, value) => line.Run = value).Required()

@@ -8,6 +8,7 @@ using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -22,13 +23,9 @@ internal sealed class FileImport(
     StateAccess state, ApiSettings settings, MemoryBudget budget, TaskValidator validator, IImportTarget target,
     ImportReport report, ImportOptions options) : IDisposable
 {
-    private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
+    private static readonly ApiError MayLackOthers = ApiError.BadRequest(ImportRefusals.MayLackOthers);
 
-    private static readonly ApiError MayLackOthers = ApiError.BadRequest(
-        "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
-
-    private static readonly ApiError LacksJob = ApiError.BadRequest(
-        "the task was not imported, because the line of a job that holds a slot of its queue was refused");
+    private static readonly ApiError LacksJob = ApiError.BadRequest(ImportRefusals.LacksJob);
 
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
     private readonly ImportBatch _batch = new(settings, budget, target, report)
@@ -73,7 +70,7 @@ internal sealed class FileImport(
         catch (IOException exception) when (BrokenBody.IsInvalidHttp(exception))
         {
             await _batch.EndAsync();
-            report.Stop(_lineNumber + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
+            report.Stop(_lineNumber + 1, ApiError.BadRequest(RequestRefusals.BodyUnreadable(exception.Message)));
         }
     }
 
@@ -103,7 +100,7 @@ internal sealed class FileImport(
         var settle = new SettleLoss { Backup = new() { TimeMs = backupMs, Lost = { _stillLost } } };
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = settle }.ToByteArray());
         if (WriteOutcome.Of(outcome) is not null)
-            report.Warn("All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.");
+            report.Warn(ImportRefusals.AllRestored);
     }
 
     private async Task ReadAsync(PipeReader file, CancellationToken cancellationToken)
@@ -126,7 +123,7 @@ internal sealed class FileImport(
             await _batch.WriteAsync();
             report.Stop(_lineNumber + 1, exception is InsufficientMemoryException
                 ? ClientMemory.Refusal
-                : ApiError.BadRequest($"the file is damaged: {exception.Message}"));
+                : ApiError.BadRequest(ImportRefusals.Damaged(exception.Message)));
         }
     }
 
@@ -137,7 +134,7 @@ internal sealed class FileImport(
         var key = line.IsTooLong ? TaskLineKind.Instance.Key : BackupLines.KeyOf(line.Bytes.Span);
         var error = key switch
         {
-            _ when line.IsCutOff => ApiError.BadRequest("the file is cut off in this line, which is not JSON"),
+            _ when line.IsCutOff => ApiError.BadRequest(ImportRefusals.LineCutOff),
             BackupLines.FirstKey => await BeginBackupAsync(line),
             BackupLines.LastKey => EndBackup(line),
             BackupLines.ResponseKey => RefuseResponse(line),
@@ -158,12 +155,7 @@ internal sealed class FileImport(
     {
         _backupCounts?[kind] += 1;
         if (line.IsTooLong)
-        {
-            return new ApiError(
-                ApiCode.TooLarge,
-                $"the line is too long; must have at most {_maxLineBytes} bytes, which follows from max_request_bytes "
-                + $"({settings.MaxRequestBytes})");
-        }
+            return new ApiError(ApiCode.TooLarge, ImportRefusals.LineTooLong(_maxLineBytes, settings.MaxRequestBytes));
 
         var context = new LineContext(state.NowMs, settings, validator, IsBackup: _backupCounts is not null);
         var content = kind.Read(line.Bytes, context);
@@ -175,7 +167,8 @@ internal sealed class FileImport(
         if (content.Item is not { } item)
             return content.Error;
         if (item.Task?.UnresolvedTimes is not null
-            && await state.RefuseUntilUpgradedAsync(Rule.UnresolvedTimes, "unresolved_times", default) is { } pending)
+            && await state.RefuseUntilUpgradedAsync(Rule.UnresolvedTimes, Wording.Same("unresolved_times"), default)
+                is { } pending)
             return pending;
         item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
@@ -284,7 +277,7 @@ internal sealed class FileImport(
         if (error is not null)
             report.Reject(deferred.Line, error);
         else if (deferred.LacksFollowers)
-            report.Warn(deferred.Line, [LacksFollowers]);
+            report.Warn(deferred.Line, [ImportRefusals.LacksFollowers]);
     }
 
     /// <summary>
@@ -311,11 +304,7 @@ internal sealed class FileImport(
 
         var error = BackupHeader.Table.ReadLine(line.Bytes, out var first);
         if (first.Version > BackupLines.Version)
-        {
-            error = ApiError.BadRequest(
-                $"the backup has version {first.Version}; must be at most {BackupLines.Version}, so use the release "
-                + "of xcron that wrote it, or a later one");
-        }
+            error = ApiError.BadRequest(ImportRefusals.NewerVersion(first.Version, BackupLines.Version));
 
         _backupCounts = error is null ? new() : null;
         _batch.MayUseAllSpareMemory = true;
@@ -338,11 +327,9 @@ internal sealed class FileImport(
         if (BackupFormat.Last.ReadLine(line.Bytes, out var written) is { } error)
             return error;
         if (found is null)
-            return ApiError.BadRequest("this is the last line of a backup, but its first line is missing");
+            return ApiError.BadRequest(ImportRefusals.FirstLineMissing);
         return Array.Find(BackupFormat.Kinds, kind => found[kind] != written[kind]) is { } wrong
-            ? ApiError.BadRequest(
-                $"the backup was written with {written[wrong]} {wrong.Plural}, but has {found[wrong]}; lines were lost "
-                + "or added")
+            ? ApiError.BadRequest(ImportRefusals.OtherCount(written[wrong], wrong.Plural, found[wrong]))
             : null;
     }
 
@@ -351,9 +338,7 @@ internal sealed class FileImport(
     {
         const int MaxShownBytes = 400;
         var shown = Encoding.UTF8.GetString(line.Bytes.Span[..Math.Min(line.Bytes.Length, MaxShownBytes)]);
-        return ApiError.BadRequest(
-            "this is not a backup or an export, but the error that xcron returned when the file was saved; save it "
-            + $"again with curl --fail: {shown.ReplaceLineEndings("")}");
+        return ApiError.BadRequest(ImportRefusals.SavedError(shown.ReplaceLineEndings("")));
     }
 }
 

@@ -2,6 +2,7 @@ using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -43,7 +44,7 @@ internal readonly record struct LineContent(RestoreItem? Item, ApiError? Error =
     public static LineContent Skipped => default;
 
     /// <summary>A warning that the response has once for the whole import, or null.</summary>
-    public string? Warning { get; init; }
+    public Wording? Warning { get; init; }
 
     /// <summary>Whether the item is a task of a chain, which is written when all of them are known.</summary>
     public bool IsInChain { get; init; }

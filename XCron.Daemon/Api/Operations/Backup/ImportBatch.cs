@@ -10,6 +10,7 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -74,7 +75,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         var bytes = command.CalculateSize();
         return bytes > MaxItemBytes
-            ? new(ApiCode.TooLarge, $"the chain and its runs have {bytes} bytes; must have at most {MaxItemBytes}")
+            ? new(ApiCode.TooLarge, ImportRefusals.ChainTooLarge(bytes, MaxItemBytes))
             : null;
     }
 
@@ -91,12 +92,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         var bytes = item.CalculateSize();
         if (bytes > MaxItemBytes)
-        {
-            return new ApiError(
-                ApiCode.TooLarge,
-                $"the task and its runs have {bytes} bytes; must have at most {MaxItemBytes}, so remove body_text from "
-                + "some of its open_runs");
-        }
+            return new ApiError(ApiCode.TooLarge, ImportRefusals.TaskTooLarge(bytes, MaxItemBytes));
 
         var growthBytes = GrowthOf(item);
         var isFull = _items.Count == MaxItems || _bytes + bytes > settings.MaxRequestBytes
@@ -193,52 +189,40 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
 
     private static ApiError ErrorOf(int code, RestoreItem item) => code switch
     {
-        ResultCode.IdTaken => new(
-            ApiCode.Conflict,
-            $"task_id {item.Task.TaskId} belongs to a task with different content; an import does not overwrite tasks",
-            ApiReason.IdTaken),
+        ResultCode.IdTaken => new(ApiCode.Conflict, ImportRefusals.IdTaken(item.Task.TaskId), ApiReason.IdTaken),
         ResultCode.NameTaken when item.Task is { } task => new(
             ApiCode.Conflict,
-            $"name \"{task.Definition.View.Name}\" belongs to another task; must be free",
+            ImportRefusals.NameTaken(task.Definition.View.Name),
             ApiReason.NameTaken),
         ResultCode.NameTaken when item.Calendar is { } calendar => new(
             ApiCode.Conflict,
-            $"the calendar \"{calendar.Name}\" exists with other dates; an import does not overwrite calendars",
+            ImportRefusals.CalendarDiffers(calendar.Name),
             ApiReason.NameTaken),
         ResultCode.NameTaken => new(
             ApiCode.Conflict,
-            $"the queue \"{item.Queue.Name}\" exists with other settings; an import does not overwrite queues",
+            ImportRefusals.QueueDiffers(item.Queue.Name),
             ApiReason.NameTaken),
         ResultCode.NoSuchQueue => ApiError.BadRequest(
-            $"task.queue is \"{Encoding.UTF8.GetString(item.Task.Definition.View.Queue)}\", which "
-            + "does not exist; create it with setQueue first"),
+            ImportRefusals.UnknownQueue(Encoding.UTF8.GetString(item.Task.Definition.View.Queue))),
         ResultCode.TooManyQueues => new(
             ApiCode.Conflict,
-            $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.MaxQueues}, "
-            + "which is the limit",
+            ImportRefusals.TooManyQueues(item.Queue.Name, QueueTable.MaxQueues),
             ApiReason.LimitReached),
         ResultCode.FollowerMissing => new(
             ApiCode.Conflict,
-            $"\"{item.Task.Definition.View.Name}\" was not imported, because the line of a task "
-            + "that runs after it was refused; correct or remove that line, and import the file again"),
-        ResultCode.ChainRefused => new(
-            ApiCode.Conflict,
-            $"\"{item.Task.Definition.View.Name}\" was not imported, because another line of its "
-            + "chain was refused"),
+            ImportRefusals.FollowerRefused(item.Task.Definition.View.Name)),
+        ResultCode.ChainRefused => new(ApiCode.Conflict, ImportRefusals.ChainRefused(item.Task.Definition.View.Name)),
         ResultCode.RunGoingOn => new(
             ApiCode.Conflict,
-            $"\"{item.Task.Definition.View.Name}\" was not imported, because a task that its "
-            + "chain replaces is running; pause that task, and wait for its run or cancel it",
+            ImportRefusals.ReplacedIsRunning(item.Task.Definition.View.Name),
             ApiReason.RunInProgress),
         ResultCode.InBackfill => new(
             ApiCode.Conflict,
-            $"\"{item.Task.Definition.View.Name}\" was not imported, because a task that its "
-            + "chain replaces is in a backfill; wait for that backfill, or cancel it",
+            ImportRefusals.ReplacedInBackfill(item.Task.Definition.View.Name),
             ApiReason.BackfillInProgress),
         ResultCode.Changed => new(
             ApiCode.Conflict,
-            $"\"{item.Task.Definition.View.Name}\" was not imported, because its chain keeps "
-            + "changing; pause the chain, and import the file again",
+            ImportRefusals.ChainKeptChanging(item.Task.Definition.View.Name),
             ApiReason.ConcurrentChange),
         _ => StateErrors.ErrorWithoutState(code, item.Task is { } task ? task.Definition.Span : [])
             ?? throw new UnreachableException($"The state machine answered an import with code {code}."),
@@ -270,7 +254,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         report.CountUnchanged(kind);
         var name = item.Queue?.Name ?? item.Calendar.Name;
-        report.Warn(line, [$"The {kind.Key} \"{name}\" differs from the one in the file, and stays as it is."]);
+        report.Warn(line, [ImportRefusals.StaysAsItIs(isQueue: item.Queue is not null, name)]);
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -12,8 +13,6 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
     private const int MaxErrors = 100;
 
     private const int MaxReplaced = 100;
-
-    private const string Empty = "The file is empty, so nothing was imported.";
 
     private readonly Dictionary<ILineKind, (long Created, long Unchanged)> _counts = [];
 
@@ -35,8 +34,7 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
     public ApiError? Error => (_stop, _cutAfter) switch
     {
         ({ } stop, _) => ErrorOfStop(stop.Line, stop.Error),
-        (_, { } line) => ApiError.BadRequest(
-            $"the backup is cut off after line {line}: its last line is missing{Progress}; import the whole file"),
+        (_, { } line) => ApiError.BadRequest(ImportRefusals.ImportWholeFile(ImportRefusals.CutOff(line), Progress)),
         _ when _failed > 0 => ErrorOfRejections(),
         _ => null,
     };
@@ -45,7 +43,9 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
 
     private bool HasWritten => !isDryRun && _counts.Values.Any(static count => count.Created > 0);
 
-    private string Progress => ImportProgress.Describe(isDryRun, Tasks.Created, Tasks.Unchanged, _failed);
+    private Wording Progress => isDryRun
+        ? ImportRefusals.WouldImport(Tasks.Created, Tasks.Unchanged, _failed)
+        : ImportRefusals.Imported(Tasks.Created, Tasks.Unchanged, _failed);
 
     public void CountLine() => _lines++;
 
@@ -91,7 +91,12 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
     }
 
     /// <summary>Nothing is written from this line on. Only the first reason counts.</summary>
-    public void Stop(long line, ApiError error) => _stop ??= (line, error);
+    public void Stop(long line, ApiError error)
+    {
+        // The errors of a write speak of a whole request, but an import has written earlier batches.
+        var text = error.Text.Replace(NodeRefusals.NothingWritten, ImportRefusals.RestNotWritten);
+        _stop ??= (line, error with { Text = text });
+    }
 
     public void NoteCutOff(long lastLine) => _cutAfter ??= lastLine;
 
@@ -108,27 +113,30 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
         Overdue = sends.Overdue,
         OverdueTasks = sends.FirstOverdue,
         OneTime = sends.OneTime,
-        Errors = _errors.Select(static error => new RejectedLine
+        Errors = _errors.Select(static error => Describe(error.Key.Line, error.Value.Error) with
         {
-            Line = error.Key.Line,
-            Code = error.Value.Error.Code,
-            Reason = error.Value.Error.Reason,
-            Message = error.Value.Error.Message,
             Replaceable = error.Value.IsReplaceable,
             Unsettled = error.Value.Unsettled,
         }),
+        Stop = (_stop, _cutAfter) switch
+        {
+            ({ } stop, _) => Describe(stop.Line, stop.Error),
+            (_, { } line) => Describe(line, ApiError.BadRequest(ImportRefusals.CutOff(line))),
+            _ => null,
+        },
         Others = CountsOfOtherKinds(),
-        Warnings = _lines == 0 && !HasStopped ? [Empty] : [.. _fileWarnings, .. _taskWarnings.ToArray()],
+        Warnings = _lines == 0 && !HasStopped
+            ? [ImportRefusals.EmptyFile]
+            : [.. _fileWarnings, .. _taskWarnings.ToArray()],
     };
+
+    private static RejectedLine Describe(long line, ApiError error) =>
+        new() { Line = line, Code = error.Code, Reason = error.Reason, Message = error.Text, Field = error.Field };
 
     private ApiError ErrorOfStop(long line, ApiError cause)
     {
         var error = HasWritten ? cause.AfterEarlierWrites() : cause;
-        return error with
-        {
-            Text = $"the import {(isDryRun ? "would stop" : "stopped")} at line {line}: "
-                + $"{OfTheRest(cause.Message)}{Progress}; you can repeat the import",
-        };
+        return error with { Text = ImportRefusals.Stopped(isDryRun, line, Progress, cause.Text) };
     }
 
     private ApiError ErrorOfRejections()
@@ -137,8 +145,7 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
         return first with
         {
             StatedReason = ApiReason.LinesRejected,
-            Text = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
-                + $"{first.Message}; see data for the others",
+            Text = ImportRefusals.LinesRejected(_failed, _lines, _errors.Keys[0].Line, first.Text),
         };
     }
 
@@ -152,11 +159,6 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
 
     private ImportedKind CountsOf(ILineKind kind) =>
         new() { Kind = kind.Plural, Created = _counts[kind].Created, Unchanged = _counts[kind].Unchanged };
-
-    /// <summary>The errors of a write speak of a whole request, but an import has written earlier batches.</summary>
-    private static string OfTheRest(string message) => message
-        .Replace("Nothing was written", "The rest was not written", StringComparison.Ordinal)
-        .Replace("nothing was written", "the rest was not written", StringComparison.Ordinal);
 
     private sealed record Rejection(ApiError Error, bool IsReplaceable, long Unsettled);
 }

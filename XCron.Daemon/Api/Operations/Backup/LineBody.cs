@@ -2,6 +2,8 @@ using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
@@ -11,8 +13,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// </summary>
 internal static class LineBody
 {
-    public static readonly string Expected =
-        $"a string that holds a JSON object, array or string, nested at most {StrictJson.MaxObjectDepth} deep";
+    public static readonly Wording Expected = FieldRefusals.BodyText(StrictJson.MaxObjectDepth);
 
     /// <summary>
     /// Whether the body is written as a string. In an export, line breaks between its tokens would end the line. In a
@@ -33,7 +34,7 @@ internal static class LineBody
             return false;
         if (body.IsEmpty || BodyField.WhyNotStorable(body.Memory) is not { } why)
             return true;
-        return json.Fail(ApiError.BadRequest($"{table.Path(field)} {why}; must be {Expected}"));
+        return json.Fail(ApiError.BadRequest(ImportRefusals.BadBody(table.Path(field), why, Expected)));
     }
 
     /// <summary>

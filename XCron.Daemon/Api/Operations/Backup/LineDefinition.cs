@@ -7,6 +7,7 @@ using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -17,22 +18,17 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// </summary>
 internal static class LineDefinition
 {
-    public static readonly Field Field = new(
-        BackupLines.TaskKey, FieldType.Object, "an object with the fields of createTask")
+    public static readonly Field Field = new(BackupLines.TaskKey, FieldType.Object, FieldRefusals.Task)
     {
         IsRequired = true,
         Fields = static () => TaskJson.ItemFields,
     };
 
-    private const string Reformatted =
-        "The file was reformatted. The bodies of callbacks were imported without white space, and the tool may have "
-        + "rewritten their numbers. A backup keeps the exact bytes.";
-
     private static readonly ApiError TwoBodies =
-        ApiError.BadRequest("body_text and a body in task.callback are both given; use only one of them");
+        ApiError.BadRequest(ImportRefusals.TwoBodies);
 
     private static readonly ApiError BadExpect =
-        ApiError.BadRequest("expect_text must hold a JSON object, and task.callback must then have no expect");
+        ApiError.BadRequest(ImportRefusals.BadExpect);
 
     /// <summary>The expect of a task if a line could not keep its bytes as JSON, or null.</summary>
     public static ByteString? ExpectTextOf(TaskRecordMessage record)
@@ -91,7 +87,7 @@ internal static class LineDefinition
         if (TaskJson.Read(line.Task, ref fields) is { } wrong)
             return LineContent.Of(wrong);
         if (fields.IsSet(TaskFields.IfExists))
-            return LineContent.Of(ApiError.BadRequest("task.if_exists is given, but an import replaces no tasks"));
+            return LineContent.Of(ApiError.BadRequest(ImportRefusals.NoIfExists));
         if (fields.IsSet(TaskFields.DryRun))
             return LineContent.Of(TaskJson.DryRunOfItem);
         var isReformatted = LineBody.HasLineBreaks(fields.Bytes(TaskFields.Body));
@@ -164,7 +160,7 @@ internal static class LineDefinition
 
         return new LineContent(new RestoreItem { Task = record })
         {
-            Warning = isReformatted ? Reformatted : null,
+            Warning = isReformatted ? ImportRefusals.Reformatted : null,
             IsInChain = isFollower || line.HasFollowers,
             HasFollowers = line.HasFollowers,
         };

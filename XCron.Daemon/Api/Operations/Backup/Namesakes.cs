@@ -3,6 +3,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -28,8 +29,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
 
     public static ApiError RefuseRenamed(TaskRecordMessage task, TaskRecord other) => new(
         ApiCode.Conflict,
-        $"\"{task.Definition.View.Name}\" exists under the name \"{other.Definition.Name}\", and both would run; "
-        + "restore with replace, or delete that task",
+        ImportRefusals.HasOtherName(task.Definition.View.Name, other.Definition.Name),
         ApiReason.NameTaken);
 
     /// <summary>Remembers a task of the file, so that it is not taken for the namesake of another.</summary>

@@ -3,6 +3,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -13,7 +14,7 @@ internal sealed class QueueLineKind : ILineKind
     private const string Name = BackupLines.QueueKey;
 
     private static readonly LineTable<QueueMessage> Queue = new LineTable<QueueMessage>($"{Name}.")
-        .Text("name", $"the name of a queue other than \"{TaskQueue.Default}\"", queue => queue.Name, TrySetName)
+        .Text("name", FieldRefusals.OtherQueue(TaskQueue.Default), queue => queue.Name, TrySetName)
             .Required()
         .Integer(
             "max_concurrent", QueueLimits.MaxConcurrentLimit,

@@ -8,6 +8,7 @@ using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
@@ -93,9 +94,8 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
         if (early.Count == 0)
             return null;
         var zone = state.Tasks.ZoneOf(before) ?? Zone.Utc;
-        return $"{definition.Name} has already done {WaitingTimes.Name(early, before, state.Tasks)}, but the restore "
-            + $"makes {awaited} of {DebtCauses.Format(firstMs, zone)} due, which should have come first. When that is "
-            + "done, repeat the later work if it depends on it: "
-            + $"{CommandLines.RepeatDays(definition.Name, early[0], early[^1], zone)}";
+        return ImportRefusals.DoneTooEarly(
+            definition.Name, WaitingTimes.Name(early, before, state.Tasks), awaited, DebtCauses.Format(firstMs, zone),
+            CommandLines.RepeatDays(definition.Name, early[0], early[^1], zone));
     }
 }

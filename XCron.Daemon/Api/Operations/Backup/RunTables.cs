@@ -5,6 +5,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -180,7 +181,7 @@ internal static class RunTables
         .Text("log", ReportRules.MaxLogBytes, job => job.Log, (job, value) => job.Log = value);
 
     private static LineTable<T> Address<T>(this LineTable<T> table, Func<T, string> get, Action<T, string> set)
-        where T : class, new() => table.Text("address", "an IP address", get, (target, text) =>
+        where T : class, new() => table.Text("address", FieldRefusals.IpAddress, get, (target, text) =>
         {
             var isAddress = IPAddress.TryParse(text, out var address);
             set(target, address?.ToString() ?? "");
@@ -190,7 +191,7 @@ internal static class RunTables
     private static LineTable<T> Node<T>(this LineTable<T> table, string name, Func<T, ulong> get, Action<T, ulong> set)
         where T : class, new() => table.Text(
         name,
-        "a node's id in hex",
+        FieldRefusals.NodeId,
         target => get(target) == 0 ? "" : get(target).ToString("x16", CultureInfo.InvariantCulture),
         (target, text) =>
         {
@@ -203,7 +204,7 @@ internal static class RunTables
         this LineTable<T> table, string name, Func<T, ByteString> get, Action<T, ByteString> set)
         where T : class, new() => table.Text(
         name,
-        $"{2 * ReportToken.SecretBytes} hex digits for each token",
+        FieldRefusals.Secrets(2 * ReportToken.SecretBytes),
         target => Convert.ToHexStringLower(get(target).Span),
         (target, text) =>
         {
@@ -214,7 +215,7 @@ internal static class RunTables
         });
 
     private static LineTable<T> Run<T>(this LineTable<T> table, string name, Func<T, string> get, Action<T, string> set)
-        where T : class, new() => table.Text(name, "the id of a run", get, (target, text) =>
+        where T : class, new() => table.Text(name, FieldRefusals.RunId, get, (target, text) =>
         {
             set(target, text);
             return RunId.IsValid(text);

@@ -9,6 +9,8 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -61,9 +63,7 @@ internal sealed class TaskLineKind : ILineKind
         .TaskId("task_id", line => line.Record.TaskId, (line, value) => line.Record.TaskId = value).Required()
         .Time("create_time", line => line.Record.CreateTimeMs, (line, value) => line.Record.CreateTimeMs = value)
             .Doc("By default now.")
-        .Text(
-            "state", $"one of {string.Join(", ", TaskWords.States)}",
-            line => line.State, TrySetState)
+        .Text("state", FieldRefusals.AnyOf(Wording.List(TaskWords.States)), line => line.State, TrySetState)
             .Doc("By default scheduled. Paused tasks stay paused. Finished tasks are skipped, except in a backup.")
         .Object("pause", Pause, line => line.Record.Pause, (line, value) => line.Record.Pause = value)
             .Doc("Who has paused the task.")
@@ -189,7 +189,7 @@ internal sealed class TaskLineKind : ILineKind
     private static LineContent Complete(TaskLine read, LineContext context)
     {
         if (read is { Record.Ledger: null, Debts.Count: > 0 })
-            return LineContent.Of(ApiError.BadRequest("debts is given, but ledger is not"));
+            return LineContent.Of(ApiError.BadRequest(ImportRefusals.DebtsWithoutLedger));
 
         // This refuses what no version allows. FileImport asks whether the version in force allows the rest.
         read.Pack();

@@ -149,7 +149,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
         if (ended > 0)
-            yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(task));
+            yield return DebtWarnings.OfEnded(ended, Wording.Same(DebtWarnings.NameOf(task)));
     }
 
     /// <summary>

@@ -6,6 +6,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Changes;
@@ -26,12 +27,12 @@ internal sealed class ListChangesOperation(StateAccess state)
         [
             TaskKey.IdField with { Doc = "Only changes of this task, which may be deleted." },
             TaskKey.NameField with { Doc = "Only changes of what has or had this name." },
-            new("name_prefix", FieldType.Text, Names.Expected) { Doc = "Only changes of names that begin with this." },
-            new("by", FieldType.Text, "the by of a change") { Doc = "Only changes by this key or address." },
+            new("name_prefix", TextKind.Name) { Doc = "Only changes of names that begin with this." },
+            new("by", FieldType.Text, FieldRefusals.Author) { Doc = "Only changes by this key or address." },
             Field.OfTime("since", "Only changes at this time or later."),
             Field.OfTime("until", "Only earlier changes."),
             PageLimit.Field,
-            new("cursor", FieldType.Text, "the next_cursor of the page before"),
+            new("cursor", FieldType.Text, FieldRefusals.Cursor),
             ReadConsistency.Parameter,
         ]);
 

@@ -11,7 +11,7 @@ internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluste
     : IBodyOperation<AcceptLossOperation.Request, AcceptLossResponse>
 {
     private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>().Text(
-        new Field("cluster", FieldType.Text, "the name of the problem data_lost in status")
+        new Field("cluster", FieldType.Text, FieldRefusals.LostCluster)
         {
             Doc = "The lost cluster, as status names it.", IsRequired = true,
         },

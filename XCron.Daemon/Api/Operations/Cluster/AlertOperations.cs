@@ -11,7 +11,6 @@ using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
-using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -132,7 +131,7 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
     : IBodyOperation<TestAlertRequest, AlertTestResponse>
 {
     private static readonly ObjectReader<TestAlertRequest> Reader = new ObjectReader<TestAlertRequest>().Integer(
-        new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
+        new("address", FieldType.Integer, FieldRefusals.AlertAddress)
         {
             Doc = "By default, xcron tests all addresses. For a key with a prefix, only those of its team count.",
         },
@@ -159,9 +158,7 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
             return NoTarget;
         if (request.Address > targets.Length)
         {
-            var list = prefix is null ? "in [alerts] to" : $"among the addresses for {prefix}";
-            return ApiError.BadRequest(
-                $"address is {request.Address}; must be 1 to {targets.Length}, a position {list}");
+            return ApiError.BadRequest(ActionRefusals.NoSuchAddress(request.Address, targets.Length, prefix));
         }
 
         var chosen = request.Address == 0 ? targets : [targets[request.Address - 1]];

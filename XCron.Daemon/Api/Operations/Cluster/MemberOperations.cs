@@ -83,7 +83,7 @@ internal sealed class MemberOperation(
     private static ApiError? ErrorOf(MemberOutcome answer) => answer switch
     {
         MemberOutcome.Done => null,
-        MemberOutcome.Refused refused => new ApiError(ApiCode.Conflict, refused.Why),
+        MemberOutcome.Refused refused => new ApiError(ApiCode.Conflict, Wording.Same(refused.Why)),
         MemberOutcome.NoLeader => NoLeader,
         MemberOutcome.Unknown => Unknown,
         _ => throw new UnreachableException($"No answer: {answer}."),

@@ -14,6 +14,9 @@ internal sealed record ApplyItem(string Kind, int? Index, string? Name)
     public const string Queue = "queue";
     public const string Calendar = "calendar";
 
+    /// <summary>The index of an earlier item of this kind that has the same name, or null.</summary>
+    public int? DuplicateOf { get; init; }
+
     /// <summary>Finds the name also in an item that has errors.</summary>
     public static ApplyItem Of(string kind, int index, ReadOnlyMemory<byte> item)
     {
@@ -28,6 +31,17 @@ internal sealed record ApplyItem(string Kind, int? Index, string? Name)
 
         return new ApplyItem(kind, index, null);
     }
+
+    /// <summary>
+    /// The path of the item or one of its fields in the request, such as tasks[3].callback.url. For a task that the
+    /// request does not list, it is the list that lacks it.
+    /// </summary>
+    public string PathOf(string? field) => (Index, field) switch
+    {
+        (null, _) => $"{Kind}s",
+        (_, null) => $"{Kind}s[{Index}]",
+        _ => $"{Kind}s[{Index}].{field}",
+    };
 
     public override string ToString() => Name is null ? $"{Kind}s[{Index}]" : $"{Kind} {Name}";
 }

@@ -194,12 +194,7 @@ internal sealed class ChangeEffects
     private static Wording[] OfRestart(TaskRecord task, TaskRecord after) =>
         task is { IsFinished: true, RunCount: > 0 } && task.Definition.Type == TaskType.Periodic
         && after.Definition.Type == TaskType.Periodic
-            ?
-            [
-                $"{DebtWarnings.NameOf(task)} had finished after {InWords.Count(task.RunCount, "run", "runs")}. The "
-                    + "replace starts it from the beginning, with new run ids. To only change it, use updateTask or "
-                    + "xcron update.",
-            ]
+            ? [ChangeWarnings.StartsAgain(DebtWarnings.NameOf(task), task.RunCount)]
             : [];
 
     private static IEnumerable<Wording> OfLostOptions(TaskRecord before, TaskRecord after)
@@ -212,15 +207,12 @@ internal sealed class ChangeEffects
         var empty = new TaskDraft();
         var lost = values.Of(in old, in empty).Keys.Except(values.Of(in next, in empty).Keys).ToList();
         if (lost.Count > 0)
-        {
-            yield return $"The replace ends what the request does not have: {string.Join(", ", lost)}. To change "
-                + "only some fields, use updateTask or xcron update.";
-        }
+            yield return ChangeWarnings.ReplaceEnds(string.Join(", ", lost));
 
         if (old.IsSet(TaskFields.Timezone) && next.IsSet(TaskFields.Timezone) && !old.IsSame(TaskFields.Timezone, next))
         {
-            yield return $"The replace changes timezone from {old.Text(TaskFields.Timezone)} to "
-                + $"{next.Text(TaskFields.Timezone)}.";
+            yield return ChangeWarnings.ReplaceChangesZone(
+                old.Text(TaskFields.Timezone), next.Text(TaskFields.Timezone));
         }
     }
 
@@ -371,7 +363,7 @@ internal sealed class ChangeEffects
 
             named++;
             if (named <= MaxNamed)
-                yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(step));
+                yield return DebtWarnings.OfEnded(ended, Wording.Same(DebtWarnings.NameOf(step)));
             else
                 others += ended;
         }

@@ -2,6 +2,8 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Requests;
@@ -18,14 +20,14 @@ internal static class KindFilter
     };
 
     public static readonly Field FamilyField =
-        new("family", FieldType.Text, Family.Expected) { Doc = "Only one-time tasks of this family." };
+        new("family", FieldType.Text, FieldRefusals.Family) { Doc = "Only one-time tasks of this family." };
 
-    public static readonly Field MatchField = new("match", FieldType.Text, NamePattern.Expected)
+    public static readonly Field MatchField = new("match", FieldType.Text, FieldRefusals.NamePattern)
     {
         Doc = "Only one-time tasks whose name matches, or whose URL does if they have no name.",
     };
 
-    public static readonly Field MergeField = new("merge", FieldType.Text, "\"true\"")
+    public static readonly Field MergeField = new("merge", FieldType.Text, Wording.Same("\"true\""))
     {
         Choices = ["true"],
         Doc = "Joins families that call one endpoint, and whose names differ in one part. Such a row has match.",

@@ -8,7 +8,7 @@ namespace XCron.Daemon.Api.Operations.Requests;
 internal static class NameBody
 {
     private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>().Text(
-        new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
+        new("name", TextKind.Name) { IsRequired = true, TakesNumber = true },
         static (box, name) => box.Value = name);
 
     public static FieldTable Fields => Reader.Fields;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Requests;
 
@@ -10,7 +11,7 @@ internal static class PageLimit
     private const int Default = 50;
     private const int Max = 1000;
 
-    public static readonly Field Field = new("limit", FieldType.Integer, $"an integer, 1 to {Max} (default {Default})")
+    public static readonly Field Field = new("limit", FieldType.Integer, FieldRefusals.CountWithDefault(Max, Default))
     {
         Range = (1, Max),
         Doc = "A page can have fewer items although more follow: see next_cursor.",

@@ -16,19 +16,19 @@ namespace XCron.Daemon.Api.Operations.Requests;
 internal readonly record struct TaskKey(TaskId Id, string? Name)
 {
     public static Field IdField { get; } =
-        new("task_id", FieldType.Text, Names.ExpectedId) { Doc = "Use this or name.", TakesNumber = true };
+        new("task_id", TextKind.TaskId) { Doc = "Use this or name.", TakesNumber = true };
 
     public static Field NameField { get; } =
-        new("name", FieldType.Text, Names.Expected) { Doc = "Use this or task_id.", TakesNumber = true };
+        new("name", TextKind.Name) { Doc = "Use this or task_id.", TakesNumber = true };
 
     /// <summary>Creates a key from exactly one of the two values. Returns the error, or null.</summary>
     public static ApiError? Read(string? id, string? name, out TaskKey key)
     {
         key = default;
         if (id is null && name is null)
-            return ApiError.BadRequest("task_id and name are both missing; one of them is required");
+            return ApiError.BadRequest(RequestRefusals.BothMissing("task_id", "name"));
         if (id is not null && name is not null)
-            return ApiError.BadRequest("task_id and name are both given; use only one of them");
+            return ApiError.BadRequest(RequestRefusals.UseOnlyOne("task_id", "name"));
         if (name is not null)
         {
             key = new TaskKey(default, name);

@@ -2,6 +2,7 @@ using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Requests;
 
@@ -22,12 +23,12 @@ internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
     public static readonly Field[] Fields =
     [
         Field.OfTime(From, "Rounded down to 10 seconds. timeline has the past for one day.") with { IsRequired = true },
-        new(To, FieldType.Text, $"a time later than from, by at most {MaxSteps} steps")
+        new(To, FieldType.Text, FieldRefusals.EndOfSteps(MaxSteps))
         {
             IsRequired = true,
             Doc = "timeline has future runs for 8 days.",
         },
-        new(Step, FieldType.Integer, "an integer, a multiple of 10, 10 to 604800")
+        new(Step, FieldType.Integer, FieldRefusals.Step)
         {
             Range = (MinStepSeconds, MaxStepSeconds),
             IsRequired = true,

@@ -48,7 +48,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
             static (request, value) => request.Again = value)
         .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value)
         .CheckedText(
-            new("plan", FieldType.Text, "the plan of a dry run") { Doc = "Required with again." },
+            new("plan", FieldType.Text, FieldRefusals.PlanOfDryRun) { Doc = "Required with again." },
             static (request, text) => (request.Plan = BackfillPlan.Parse(text)) is not null)
         .Flag(
             "cancel", "Ends the backfill of which the task is a step. It needs no range.",
@@ -79,10 +79,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         if (request.SinceMs >= request.UntilMs)
             return ApiError.BadRequest(ActionRefusals.RangeReversed(UnixTime.Format(request.UntilMs)));
         if (request is { Again: true, IsDryRun: false, Plan: null })
-        {
-            return ApiError.BadRequest(
-                "plan is missing; again does the work a second time, so first make a dry run, and send its plan");
-        }
+            return ApiError.BadRequest(RequestRefusals.AgainWithoutPlan);
 
         return null;
     }
@@ -216,10 +213,10 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
     private Wording[] WarningsOfCancel(TaskRecord first, Backfill active)
     {
         var step = state.Tasks.Find(new TaskId(active.Steps[active.Step].TaskId));
-        var name = step is null ? RunWarnings.LaterStep : DebtWarnings.NameOf(step);
+        var name = step is null ? RunWarnings.LaterStep : Wording.Same(DebtWarnings.NameOf(step));
         var leavesUndone = RunWarnings.LeavesUndone(
             WaitingTimes.Name([.. active.Times], first, state.Tasks),
-            active.Step == 0 ? "" : RunWarnings.PassedSteps(name));
+            active.Step == 0 ? Wording.None : RunWarnings.PassedSteps(name));
         var hasAttemptUnderWay = step?.Runs.OfBackfill is { IsUnderWay: true };
         return hasAttemptUnderWay ? [leavesUndone, RunWarnings.AttemptGoesOn(name)] : [leavesUndone];
     }

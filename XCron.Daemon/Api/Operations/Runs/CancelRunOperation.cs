@@ -5,6 +5,7 @@ using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -15,7 +16,7 @@ internal sealed class CancelRunOperation(StateAccess state, ApiSettings settings
     : IBodyOperation<CancelRun, ChangeResponse>
 {
     private static readonly ObjectReader<CancelRun> Reader = new ObjectReader<CancelRun>().CheckedText(
-        new("run_id", FieldType.Text, "the id of a run, as listRuns shows it")
+        new("run_id", FieldType.Text, FieldRefusals.ListedRunId)
         {
             Doc = "A long job keeps its slot until its worker has stopped. A second call frees the slot at once.",
             IsRequired = true,

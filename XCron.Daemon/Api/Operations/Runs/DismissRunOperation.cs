@@ -44,7 +44,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             "skip", "With in_order: also dismisses times that have had no attempt. They will never be sent.",
             static (request, value) => request.Skips = value)
         .CheckedText(
-            new("followers", FieldType.Text, $"\"{Dismiss}\" or \"{Run}\"")
+            new("followers", FieldType.Text, FieldRefusals.OneOf(Dismiss, Run))
             {
                 Choices = [Dismiss, Run],
                 Doc = "dismiss also dismisses the time in all later steps. run starts the followers of successes, for "
@@ -66,9 +66,9 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         var hasOneTime = request.ScheduledMs != 0;
         var hasUntil = request.UntilMs != 0;
         if (!hasOneTime && !hasUntil)
-            return ApiError.BadRequest("scheduled_time and until are both missing; one of them is required");
+            return ApiError.BadRequest(RequestRefusals.BothMissing("scheduled_time", "until"));
         if (hasOneTime && hasUntil)
-            return ApiError.BadRequest("scheduled_time and until are both given; use only one of them");
+            return ApiError.BadRequest(RequestRefusals.UseOnlyOne("scheduled_time", "until"));
 
         var hasOnePastTime = hasOneTime && request.ScheduledMs <= request.NowMs;
         if (request.Followers == Run && !hasOnePastTime)

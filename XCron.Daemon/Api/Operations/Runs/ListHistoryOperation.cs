@@ -23,8 +23,6 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     private const string Status = "status";
     private const string Cursor = "cursor";
     private const string EndedUntil = "ended_until";
-    private const string QueryIsNotKept = "url_prefix has a query, so it finds nothing. The history keeps no queries, "
-        + "because they can have secrets. End the prefix before the \"?\".";
 
     /// <summary>In the order of <see cref="HistoryStatus"/>.</summary>
     private static readonly string[] Statuses = ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed"];
@@ -38,29 +36,29 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         [
             TaskKey.IdField with { Doc = "Only rows of this task. Use either this or name." },
             TaskKey.NameField with { Doc = "Only rows of the tasks that had this name, also if they are gone." },
-            new(Status, FieldType.Text, $"one of {string.Join(", ", Statuses)}")
+            new(Status, FieldType.Text, FieldRefusals.AnyOf(Wording.List(Statuses)))
             {
                 Choices = [.. Statuses, "succeeded"],
                 Doc = "succeeded means ok.",
             },
-            new("url_prefix", FieldType.Text, "the beginning of callback.url, without the query"),
+            new("url_prefix", FieldType.Text, FieldRefusals.UrlWithoutQuery),
             Field.OfTime(
                 "since", "Only rows with this scheduled_time or a later one. If end_time is earlier, that counts."),
             Field.OfTime("until", "Only rows from before this time, by the same rule."),
             Field.OfTime("ended_since", "Only rows with this end_time or a later one."),
             Field.OfTime(EndedUntil, "Only rows with an earlier end_time."),
-            new("name_prefix", FieldType.Text, "the beginning of the task's name"),
+            new("name_prefix", FieldType.Text, FieldRefusals.NamePrefix),
             SelectorQuery.PartField,
-            new("queue", FieldType.Text, Names.Expected) { Doc = "Only rows of tasks in this queue." },
+            new("queue", TextKind.Name) { Doc = "Only rows of tasks in this queue." },
             KindFilter.TypeField,
             KindFilter.FamilyField,
             KindFilter.MatchField,
-            new("run_id", FieldType.Text, "the id of a run, such as 289057701458138645-1")
+            new("run_id", FieldType.Text, FieldRefusals.RunIdWithExample)
             {
                 Doc = "Only rows of this run, in place of task_id and name. Each retry by hand has its own.",
             },
             PageLimit.Field,
-            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
+            new(Cursor, FieldType.Text, FieldRefusals.Cursor),
             ReadConsistency.Parameter,
         ]);
 
@@ -136,8 +134,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     private static Wording[]? WarningsOf(HistoryPage page, HistoryQuery query)
     {
         if (page.Error is not null)
-            return [$"Rows may be missing: {page.Error}."];
-        return query.UrlPrefix.Contains('?') ? [QueryIsNotKept] : null;
+            return [RunWarnings.RowsMissing(page.Error)];
+        return query.UrlPrefix.Contains('?') ? [RunWarnings.QueryIsNotKept] : null;
     }
 
     /// <summary>The key is the default if the request names no task, and the run is 0 if it names no run.</summary>
@@ -154,7 +152,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             return query.Refuse("run_id", runId);
         key = new TaskKey(parsed.Task, null);
         run = parsed.Sequence;
-        return namesTask ? ApiError.BadRequest("run_id is given, so leave out task_id and name") : null;
+        return namesTask ? ApiError.BadRequest(RequestRefusals.RunIdWithTask) : null;
     }
 
     /// <summary>A cursor is "term-entry-ordinal" in hexadecimal. Returns null for any other text.</summary>

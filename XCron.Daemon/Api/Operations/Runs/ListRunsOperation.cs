@@ -10,6 +10,8 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -49,7 +51,7 @@ internal sealed class ListRunsOperation(
         [
             TaskKey.IdField with { Doc = "Only runs of this task. Use either this or name." },
             TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
-            new(Status, FieldType.Text, $"one of {Statuses}")
+            new(Status, FieldType.Text, FieldRefusals.AnyOf(Wording.List(Statuses.Split(", "))))
             {
                 Choices = [.. Statuses.Split(", "), "succeeded"],
                 Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
@@ -58,22 +60,22 @@ internal sealed class ListRunsOperation(
                     + "unsettled: all times of one task that have neither succeeded nor been dismissed. "
                     + "dismissed: runs of any status whose time was dismissed. succeeded means ok.",
             },
-            new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
+            new(UrlPrefix, FieldType.Text, FieldRefusals.UrlPrefix),
             Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
             Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
             Field.OfTime(EndedSince, "Only runs that ended at this time or later."),
-            new(NamePrefix, FieldType.Text, "the beginning of the task's name"),
+            new(NamePrefix, FieldType.Text, FieldRefusals.NamePrefix),
             SelectorQuery.PartField,
-            new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
+            new(Queue, TextKind.Name) { Doc = "Only runs of tasks in this queue." },
             KindFilter.TypeField,
             KindFilter.FamilyField,
             KindFilter.MatchField,
-            new(OneRun, FieldType.Text, "the id of a run, such as 289057701458138645-1")
+            new(OneRun, FieldType.Text, FieldRefusals.RunIdWithExample)
             {
                 Doc = "Only this run, in place of task_id and name. A recent run is found even if its task is gone.",
             },
             PageLimit.Field,
-            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
+            new(Cursor, FieldType.Text, FieldRefusals.Cursor),
             ReadConsistency.Parameter,
         ]);
 
@@ -92,7 +94,7 @@ internal sealed class ListRunsOperation(
         if (run is null && query[OneRun] is { } badRun)
             return query.Refuse(OneRun, badRun);
         if (run is not null && (isOfOneTask || query[Status] is not null))
-            return ApiError.BadRequest("run_id is given, so leave out task_id, name and status");
+            return ApiError.BadRequest(RequestRefusals.RunIdWithStatus);
         if (SelectorQuery.Read(query, state.NowMs, out var selector) is { } badFilter)
             return badFilter;
         if (RefuseStatus(query, selector, isOfOneTask) is { } badStatus)
@@ -148,9 +150,9 @@ internal sealed class ListRunsOperation(
         if (!isOfEndedRuns && !isOfOtherRuns)
             return query.Refuse(Status, status);
         if (status == Unsettled && !isOfOneTask)
-            return ApiError.BadRequest("status is unsettled, so task_id or name is required");
+            return ApiError.BadRequest(RequestRefusals.UnsettledWithoutTask);
         if (selector.EndedSinceMs != 0 && isOfOtherRuns)
-            return ApiError.BadRequest($"ended_since is given, but status is {status}; leave one of them out");
+            return ApiError.BadRequest(RequestRefusals.EndedWithStatus(status));
         return null;
     }
 

@@ -6,6 +6,7 @@ using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -22,39 +23,37 @@ internal static class ReportReader
     private const string Worker = "worker";
     private const string Log = "log";
 
-    private const string ExpectedToken = "the header X-Xcron-Report-Token of the callback";
-
     private const int MaxWarnings = 10;
 
     /// <summary>How many different values of one field are read.</summary>
     private const int MaxRepeats = 16;
 
     private static readonly ObjectReader<ReportRun> Reader = new ObjectReader<ReportRun>()
-        .Add(new(Token, FieldType.Text, ExpectedToken) { IsRequired = true }, ReadToken)
+        .Add(new(Token, FieldType.Text, FieldRefusals.ReportToken) { IsRequired = true }, ReadToken)
         .CheckedText(
-            new(Status, FieldType.Text, "one of running, ok, failed")
+            new(Status, FieldType.Text, FieldRefusals.AnyOf(Wording.List("running", "ok", "failed")))
             {
                 Choices = ["running", "ok", "failed"],
                 IsRequired = true,
             },
             TrySetStatus)
         .Number(
-            new("progress", FieldType.Number, "a number, 0 to 1") { Doc = "How much of the work is done." },
+            new("progress", FieldType.Number, FieldRefusals.Number(0, 1)) { Doc = "How much of the work is done." },
             0, 1, static (report, progress) => report.Progress = progress)
         .Text(
-            new(Message, FieldType.Text, $"a string of at most {ReportRules.MaxMessageBytes} bytes")
+            new(Message, FieldType.Text, FieldRefusals.Bytes(ReportRules.MaxMessageBytes))
             {
                 Doc = "What the worker is doing, or why it failed. Lists and alerts show it. A longer one is cut.",
             },
             static (report, message) => report.Message = message)
         .Text(
-            new(Worker, FieldType.Text, $"a string of at most {ReportRules.MaxWorkerBytes} bytes")
+            new(Worker, FieldType.Text, FieldRefusals.Bytes(ReportRules.MaxWorkerBytes))
             {
                 Doc = "The instance that does the work, such as its host name. A longer one is cut.",
             },
             static (report, worker) => report.Worker = worker)
         .Text(
-            new(Log, FieldType.Text, $"a string of at most {ReportRules.MaxLogBytes} bytes")
+            new(Log, FieldType.Text, FieldRefusals.Bytes(ReportRules.MaxLogBytes))
             {
                 Doc = "The last lines of the worker's log, or a stack trace. It replaces the previous one, and is "
                     + "never part of an alert. Of a longer one, the end is kept.",
@@ -66,17 +65,17 @@ internal static class ReportReader
 
     // Does not repeat the token, which may be almost right.
     private static readonly ApiError NoToken =
-        ApiError.BadRequest($"token is not one that xcron made; must be {ExpectedToken}, unchanged");
+        ApiError.BadRequest(ReportRefusals.NoToken(FieldRefusals.ReportToken));
 
     public static FieldTable Fields => Reader.Fields;
 
     /// <summary>Returns the error, or null if the report counts. Its texts are cut to fit the memory.</summary>
     public static ApiError? Read(
-        ReadOnlyMemory<byte> body, int maxMessageBytes, out ReportRun report, out string[] warnings)
+        ReadOnlyMemory<byte> body, int maxMessageBytes, out ReportRun report, out Wording[] warnings)
     {
         report = new ReportRun();
         warnings = [];
-        List<string> faults = [];
+        List<Wording> faults = [];
 
         // Read strictly first. If that fails, begin again, and keep whatever is valid.
         var error = Reader.ReadGivenFields(body, report, out var seen);
@@ -91,7 +90,7 @@ internal static class ReportReader
 
         FitTexts(report, maxMessageBytes, faults);
         if (faults.Count == 0 && error is not null)
-            faults.Add(error.Message);
+            faults.Add(error.Text);
         warnings = [.. faults.Distinct().Take(MaxWarnings)];
         return null;
     }
@@ -120,20 +119,20 @@ internal static class ReportReader
     }
 
     /// <summary>Reads each field by itself. False unless the body has one valid token and one valid status.</summary>
-    private static bool TrySalvage(ReadOnlySpan<byte> body, ReportRun report, List<string> faults)
+    private static bool TrySalvage(ReadOnlySpan<byte> body, ReportRun report, List<Wording> faults)
     {
         var fields = LooseJson.FieldsOf(Encoding.UTF8.GetString(body), out var isWhole)
             .ToLookup(static field => field.Name, static field => field.Value);
         if (!Utf8.IsValid(body))
-            faults.Add("the body is not valid UTF-8; the invalid bytes were replaced");
+            faults.Add(ReportRefusals.NotUtf8);
         if (!isWhole)
-            faults.Add("the body is not JSON to its end; the rest was ignored");
+            faults.Add(ReportRefusals.NotWhole);
 
         for (var field = 0; field < Fields.Names.Length; field++)
         {
             string[] values = [.. fields[Fields.Names[field]].Where(static value => value != "null")];
             if (values.Length > 1)
-                faults.Add($"{Fields.Duplicate(field).Message}; the last valid value counts");
+                faults.Add(ReportRefusals.LastValueCounts(Fields.Duplicate(field).Text));
             var parts = values.Distinct().TakeLast(MaxRepeats).Select(value => ReadAlone(field, value, faults))
                 .OfType<ReportRun>().ToList();
 
@@ -144,12 +143,12 @@ internal static class ReportReader
         }
 
         faults.AddRange(fields.Select(static field => field.Key).Except(Fields.Names).Take(MaxWarnings)
-            .Select(static name => $"ignored: {Fields.Unknown(Encoding.UTF8.GetBytes(name)).Message}"));
+            .Select(static name => ReportRefusals.Ignored(Fields.Unknown(Encoding.UTF8.GetBytes(name)).Text)));
         return true;
     }
 
     /// <summary>Returns a report with only this field, or null if its value is wrong.</summary>
-    private static ReportRun? ReadAlone(int field, string value, List<string> faults)
+    private static ReportRun? ReadAlone(int field, string value, List<Wording> faults)
     {
         if (Fields.Names[field] is Message or Worker or Log && value.StartsWith('"'))
         {
@@ -166,13 +165,13 @@ internal static class ReportReader
         var alone = Encoding.UTF8.GetBytes($"{{\"{Fields.Names[field]}\":{value}}}");
         if (Reader.ReadGivenFields(alone, part, out _) is null)
             return part;
-        faults.Add($"ignored: {Fields.Names[field]} is not {Fields.Expected(field)}");
+        faults.Add(ReportRefusals.IgnoredValue(Fields.Names[field], Fields.Expected(field)));
         return null;
     }
 
     /// <summary>Cuts the texts. While memory is short, the worker's name is cut further and the log is dropped.
     /// </summary>
-    private static void FitTexts(ReportRun report, int maxMessageBytes, List<string> faults)
+    private static void FitTexts(ReportRun report, int maxMessageBytes, List<Wording> faults)
     {
         // The memory budget lowers the limit for messages only while memory is short.
         var isScarce = maxMessageBytes < ReportRules.MaxMessageBytes;
@@ -193,12 +192,12 @@ internal static class ReportReader
             var bytes = Encoding.UTF8.GetByteCount(text);
             if (bytes > maxBytes)
             {
-                var why = isScarce ? " while the memory for tasks is short" : "";
-                faults.Insert(0, $"cut: {name} has {bytes} bytes; must have at most {maxBytes}{why}");
+                var why = isScarce ? ReportRefusals.WhileMemoryIsShort : null;
+                faults.Insert(0, ReportRefusals.Cut(name, bytes, maxBytes, why));
             }
             else if (fitting != text)
             {
-                faults.Add($"{name} has half of a surrogate pair, which was replaced");
+                faults.Add(ReportRefusals.HalfPair(name));
             }
 
             return fitting;

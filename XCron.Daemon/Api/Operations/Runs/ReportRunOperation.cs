@@ -4,6 +4,8 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -17,16 +19,13 @@ internal sealed class ReportRunOperation(
     StateAccess state, ApiSettings settings, MemoryBudget budget, ReportThrottle throttle, Action noteOutage)
     : IBodyOperation<ReportRequest, ReportResponse>
 {
-    private const string IgnoredQuery = "ignored: the query parameters; put the fields into the JSON body";
-
     // Does not repeat the token, which may be almost right.
     private static readonly ApiError UnknownToken = new(
         ApiCode.NoSuchTask,
-        "no run has this token: it is wrong, or its task was deleted or has forgotten the run; stop reporting",
+        ReportRefusals.UnknownToken,
         ApiReason.RunNotFound);
 
-    private static readonly ApiError AlreadyOk = new(
-        ApiCode.Conflict, "this run has already succeeded, so it cannot fail; nothing was changed", ApiReason.RunEnded);
+    private static readonly ApiError AlreadyOk = new(ApiCode.Conflict, ReportRefusals.AlreadyOk, ApiReason.RunEnded);
 
     public BodyRules Rules => new() { ToleratesQuery = true };
 
@@ -49,7 +48,9 @@ internal sealed class ReportRunOperation(
             _ => new ReportResponse
             {
                 Stop = code == ResultCode.Stop,
-                Warnings = caller.HasSentQuery ? [.. request.Warnings, IgnoredQuery] : [.. request.Warnings],
+                Warnings = caller.HasSentQuery
+                    ? [.. request.Warnings, ReportRefusals.IgnoredQuery]
+                    : request.Warnings,
             },
         };
     }
@@ -118,4 +119,4 @@ internal sealed class ReportRunOperation(
 
 /// <param name="Report">The command, without its times.</param>
 /// <param name="Warnings">What was cut or dropped from the body.</param>
-internal readonly record struct ReportRequest(ReportRun Report, string[] Warnings);
+internal readonly record struct ReportRequest(ReportRun Report, Wording[] Warnings);

@@ -25,13 +25,13 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
 {
     private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
         .CheckedText(
-            new("run_id", FieldType.Text, "the id of a run, as listRuns shows it")
+            new("run_id", FieldType.Text, FieldRefusals.ListedRunId)
             {
                 Doc = "The latest run of its scheduled time, which has failed or was cancelled.",
             },
             static (request, id) => (request.Run = RunId.Parse(id)) is not null)
         .Integer(
-            new("attempt", FieldType.Integer, "an integer, 1 or more")
+            new("attempt", FieldType.Integer, FieldRefusals.Attempt)
             {
                 Doc = "Retries only if the run's last attempt has this number. This makes the call safe to repeat.",
             },
@@ -62,13 +62,13 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             request.Key = new TaskKey(run.Task, null);
             return request is { Id: null, Name: null, TimeMs: 0, IsAll: false }
                 ? null
-                : ApiError.BadRequest("run_id is given, so task_id, name, scheduled_time and all must be left out");
+                : ApiError.BadRequest(RequestRefusals.RunIdWithTime);
         }
 
         if (request is { IsAll: true, Attempt: not 0 })
-            return ApiError.BadRequest("all is true, so attempt must be left out");
+            return ApiError.BadRequest(RequestRefusals.AllWithAttempt);
         return request is { TimeMs: 0, IsAll: false }
-            ? ApiError.BadRequest("run_id is missing; give it, or task_id or name with a scheduled_time or all")
+            ? ApiError.BadRequest(RequestRefusals.RunMissing)
             : TaskKey.Read(request.Id, request.Name, out request.Key);
     }
 

@@ -6,6 +6,7 @@ using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
@@ -25,30 +26,30 @@ internal sealed class RunFilter
             Field.OfTime("ended_since", "Only runs that failed at this time or later."),
             static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.EndedSinceMs))
         .CheckedText(
-            new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given")
+            new("url_prefix", FieldType.Text, FieldRefusals.UrlPrefix)
             {
                 Doc = "Only runs that called a URL with this beginning.",
             },
             static (filter, text) => (filter.UrlPrefix = text).Length > 0)
         .Name(
-            new("queue", FieldType.Text, Names.Expected)
+            new("queue", TextKind.Name)
             {
                 Doc = "Only runs of tasks in this queue.",
                 TakesNumber = true,
             },
             static (filter, name) => filter.Queue = name)
         .CheckedText(
-            new("error", FieldType.Text, "the error of a run, as listRuns shows it"),
+            new("error", FieldType.Text, FieldRefusals.ListedError),
             static (filter, text) => (filter.Error = text).Length > 0)
         .Add(
-            new("run_ids", FieldType.Array, "an array with at least one run_id, as listRuns shows them")
+            new("run_ids", FieldType.Array, FieldRefusals.RunIds)
             {
                 Doc = "Only these runs, even if they were dismissed.",
                 ValueType = FieldType.Text,
             },
             ReadRunIds)
         .Name(
-            new("set", FieldType.Text, Names.Expected)
+            new("set", TextKind.Name)
             {
                 Doc = "Only runs of the tasks that are now in this set of apply.",
                 TakesNumber = true,
@@ -62,7 +63,7 @@ internal sealed class RunFilter
             static (filter, value) => filter.KeepsIds = value);
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
-        $"the request has no filter; must have at least one of {string.Join(", ", Fields.Names.Except([SameId]))}");
+        RequestRefusals.NoFilter(string.Join(", ", Fields.Names.Except([SameId]))));
 
     /// <summary>The time from which a delay in the request counts.</summary>
     public long NowMs;
@@ -124,7 +125,7 @@ internal sealed class RunFilter
         }
 
         return filter.Runs.Count == 0
-            ? json.Fail(ApiError.BadRequest($"run_ids is empty; must be {table.Expected(field)}"))
+            ? json.Fail(ApiError.BadRequest(FieldRefusals.Empty("run_ids", table.Expected(field))))
             : json.Error is null;
     }
 }

@@ -30,8 +30,6 @@ namespace XCron.Daemon.Api.Operations.Runs;
 internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     : IBodyOperation<RunTaskOperation.Request, ChangeResponse>
 {
-    private const string ExpectedRun = "the run_id of one of the task's runs, such as \"289057701458138645-1\"";
-
     private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
         .Text(TaskKey.IdField, static (request, id) => request.Id = id)
         .Text(TaskKey.NameField, static (request, name) => request.Name = name)
@@ -43,7 +41,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.ScheduledMs)
                 && (request.ScheduledMs != 0 || json.Refuse(table, field)))
         .Text(
-            new("again", FieldType.Text, ExpectedRun)
+            new("again", FieldType.Text, FieldRefusals.RunOfTask)
             {
                 Doc = "Instead of scheduled_time: repeats this run, which must have ended.",
             },
@@ -60,7 +58,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             static (ref json, table, field, request) =>
                 json.RawValue(table, field, out var raw) && TrySetBody(ref json, request, "body", raw))
         .Add(
-            new("text", FieldType.Text, "a string") { Doc = "Like body, for a text that is sent as it is." },
+            new("text", FieldType.Text, FieldRefusals.AString) { Doc = "Like body, for a text that is sent as it is." },
             static (ref json, table, field, request) => json.Text(table, field, out var text)
                 && TrySetBody(ref json, request, "text", StoredBody.OfText(text)));
 
@@ -72,15 +70,15 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         if (Reader.ReadDocument(body, request) is { } error)
             return error;
         if (request.HasTime && request.Repeats)
-            return ApiError.BadRequest("scheduled_time and again are both given; use only one of them");
+            return ApiError.BadRequest(RequestRefusals.UseOnlyOne("scheduled_time", "again"));
         if (!request.Body.IsEmpty && (request.HasTime || request.Repeats))
-        {
-            return ApiError.BadRequest(
-                "body or text is given, so scheduled_time and again must be left out; such a run is always a new one");
-        }
+            return ApiError.BadRequest(RequestRefusals.BodyWithTime);
 
         if (request.Repeats && !RunId.IsValid(request.Again))
-            return ApiError.BadRequest($"again is {Shown.Text(request.Again)}; must be {ExpectedRun}");
+        {
+            return ApiError.BadRequest(
+                FieldRefusals.Wrong("again", Shown.Text(request.Again), FieldRefusals.RunOfTask));
+        }
         return TaskKey.Read(request.Id, request.Name, out request.Key) ?? RefuseFuture(request);
     }
 
@@ -226,7 +224,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     private static bool TrySetBody(ref StrictJson json, Request request, string name, ReadOnlyMemory<byte> stored)
     {
         if (!request.Body.IsEmpty)
-            return json.Fail(ApiError.BadRequest("body and text are both given; leave one of them out"));
+            return json.Fail(ApiError.BadRequest(RequestRefusals.LeaveOneOut("body", "text")));
         request.Body = ByteString.CopyFrom(stored.Span);
         return stored.Length <= OwnBodies.MaxBodyBytes || json.Fail(new ApiError(
             ApiCode.TooLarge, FieldRefusals.OwnBodyTooLarge(name, stored.Length, OwnBodies.MaxBodyBytes)));

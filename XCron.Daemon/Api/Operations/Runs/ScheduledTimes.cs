@@ -6,6 +6,7 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -85,7 +86,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             ActionRefusals.NotScheduled(
                 Show(givenMs),
                 nearest.Count == 0
-                    ? ""
+                    ? Wording.None
                     : ActionRefusals.Nearest(string.Join(" and ", nearest), string.Join('、', nearest))),
             ApiReason.NoSuchTime);
 

@@ -2,6 +2,7 @@ using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
@@ -10,7 +11,7 @@ internal static class SelectorQuery
 {
     private const int MaxPartChars = 256;
 
-    public static readonly Field PartField = new("q", FieldType.Text, $"1 to {MaxPartChars} characters")
+    public static readonly Field PartField = new("q", FieldType.Text, FieldRefusals.Characters(MaxPartChars))
     {
         Doc = "A part of the task's name, or of its URL if it has no name. The case of A to Z does not matter.",
     };

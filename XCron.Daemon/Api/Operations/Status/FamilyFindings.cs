@@ -1,8 +1,8 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
@@ -137,7 +137,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found;
 
         var run = state.Tasks.Find(family.Example.Task) is { } task ? FailedRunOf(task) : null;
-        if (found.Error == RetryWindow.NeverSent)
+        if (StoredErrors.Is(found.Error, RunErrors.NeverSent))
             found = found with { Queue = family.Queue };
         if (family.Count == 1)
             return AsTask(found, run);

@@ -25,7 +25,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             ? reader.Add(AsArray(field), ReadTags)
             : reader.Add(field, ReadFilter))
         .CheckedText(
-            new("action", FieldType.Text, "\"pause\", \"resume\", \"delete\", \"retry\" or \"dismiss\"")
+            new("action", FieldType.Text, FieldRefusals.Action)
             {
                 Choices = ["pause", "resume", "delete", "retry", "dismiss"],
                 IsRequired = true,
@@ -33,10 +33,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             TrySetAction)
         .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
         .Add(
-            new(
-                "task_ids",
-                FieldType.Array,
-                $"an array of at most {ApiLimits.MaxTaskIds} ids, or of elements from list_ids")
+            new("task_ids", FieldType.Array, FieldRefusals.TaskIds(ApiLimits.MaxTaskIds))
             {
                 ValueType = FieldType.Text,
                 Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
@@ -54,13 +51,13 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
                 && (body.UntilMs != 0 || json.Refuse(table, field)));
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
-        "the request has no filter; must have at least one of "
-        + string.Join(", ", TaskFilter.Fields.Select(static field => field.Name).Append("task_ids")));
+        RequestRefusals.NoFilter(
+        string.Join(", ", TaskFilter.Fields.Select(static field => field.Name).Append("task_ids"))));
 
-    private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
+    private static readonly ApiError NoDryRun = ApiError.BadRequest(RequestRefusals.IdsWithoutDryRun);
 
     private static readonly ApiError TakesNoUntil =
-        ApiError.BadRequest("until is given, so action must be \"pause\" or \"dismiss\"");
+        ApiError.BadRequest(RequestRefusals.UntilWithOtherAction);
 
     public static FieldTable Fields => Reader.Fields;
 
@@ -138,7 +135,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
     {
         Type = FieldType.Array,
         ValueType = FieldType.Text,
-        Expected = $"an array of at most {MaxTags} texts, each {tag.Expected}",
+        Expected = FieldRefusals.Texts(MaxTags, tag.Expected),
         Doc = "Only tasks that have all of these tags.",
     };
 
@@ -172,7 +169,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         for (var count = 1; json.NextElement(); count++)
         {
             if (count > ApiLimits.MaxTaskIds)
-                json.Fail(ApiError.BadRequest($"task_ids has too many elements; must be {table.Expected(field)}"));
+                json.Fail(ApiError.BadRequest(FieldRefusals.TooManyElements("task_ids", table.Expected(field))));
             else if (!json.Scalar(out var text) || ListedTask.Parse(Encoding.UTF8.GetString(text.Span)) is not { } task)
                 json.Refuse(table, field);
             else if (task.Fingerprint is not null || !body.Only.ContainsKey(task.Id))

@@ -6,6 +6,7 @@ using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -16,7 +17,8 @@ internal sealed class CreateTasksOperation(
     : IBodyOperation<CreateTasksOperation.Request, CreateManyResponse>
 {
     private const int MaxTasks = 1000;
-    private const string ExpectedTasks = "an array of at most 1000 tasks";
+
+    private static readonly Wording ExpectedTasks = FieldRefusals.Tasks(MaxTasks);
 
     private static readonly ObjectReader<BatchTarget> Reader = new ObjectReader<BatchTarget>().Add(
         new("tasks", FieldType.Array, ExpectedTasks)
@@ -28,7 +30,7 @@ internal sealed class CreateTasksOperation(
             json.Array(table, field) && target.Operation.EncodeEach(ref json, target.Tasks, target.Batch));
 
     private static readonly FieldTable Elements =
-        new("tasks.", [new("element", FieldType.Object, "an object with the fields of createTask")]);
+        new("tasks.", [new("element", FieldType.Object, FieldRefusals.Task)]);
 
     // The buffers are reused. As garbage, such large objects would stay in memory for long.
     private readonly ObjectPool<ArrayBufferWriter<byte>> _buffers = ObjectPool.Create<ArrayBufferWriter<byte>>();
@@ -95,7 +97,7 @@ internal sealed class CreateTasksOperation(
         for (var count = 0; json.NextElement(); count++)
         {
             if (count == MaxTasks)
-                return json.Fail(ApiError.BadRequest($"tasks has too many elements; must be {ExpectedTasks}"));
+                return json.Fail(ApiError.BadRequest(FieldRefusals.TooManyElements("tasks", ExpectedTasks)));
 
             var atStart = json;
             var task = new TaskDraft();
@@ -172,7 +174,8 @@ internal sealed class CreateTasksOperation(
             {
                 Code = outcome.Error?.Code ?? ApiCode.Ok,
                 Reason = outcome.Error?.Reason,
-                Message = outcome.Error?.Message,
+                Message = outcome.Error?.Text,
+                Field = outcome.Error?.Field,
                 TaskId = outcome.Error is null ? outcome.Task.ToString() : null,
                 Existing = outcome.IsExisting,
                 State = outcome.State,

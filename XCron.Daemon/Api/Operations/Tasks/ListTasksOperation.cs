@@ -12,6 +12,8 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -40,25 +42,25 @@ internal sealed class ListTasksOperation(
         "",
         [
             .. TaskFilter.Fields,
-            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure, slowdown")
+            new(Order, FieldType.Text, FieldRefusals.Order)
             {
                 Choices = ["id", "next_run", "name", "last_failure", "slowdown"],
             },
             PageLimit.Field,
-            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
-            new(Partial, FieldType.Text, "\"true\"")
+            new(Cursor, FieldType.Text, FieldRefusals.CursorInOrder),
+            new(Partial, FieldType.Text, Wording.Same("\"true\""))
             {
                 Choices = ["true"],
                 Doc = "Returns within 0.1 s with the tasks found so far. In the order id, continue with the cursor. In "
                     + "other orders, data.complete is then false; the same call without partial finds all tasks.",
             },
             ReadConsistency.Parameter,
-            new(Predecessor, FieldType.Text, "\"missing\"")
+            new(Predecessor, FieldType.Text, Wording.Same("\"missing\""))
             {
                 Choices = ["missing"],
                 Doc = "Only followers whose predecessor is missing, because an import has not written it.",
             },
-            new(Needs, FieldType.Text, "\"broken\"")
+            new(Needs, FieldType.Text, Wording.Same("\"broken\""))
             {
                 Choices = ["broken"],
                 Doc = "Only tasks whose needs cannot be met. A needed task is missing or has no done_within, or the "

@@ -31,7 +31,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             {
                 Doc = "By default the node's default_timezone.",
             },
-            new(Count, FieldType.Integer, $"an integer, 1 to {MaxCount} (default {DefaultCount})")
+            new(Count, FieldType.Integer, FieldRefusals.CountWithDefault(MaxCount, DefaultCount))
             {
                 Range = (1, MaxCount),
             },

@@ -82,9 +82,7 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
 
     /// <summary>The fault may be gone, because a later task of the same command has mended it.</summary>
     private ApiError ExplainOrder(EncodedDefinition definition) => OrderFaults.Refuse(state, null, definition)
-        ?? ApiError.BadRequest(
-            "a task that this one needs or follows was created or changed only after it; send this one again, and "
-            + "list each task after those that it needs");
+        ?? ApiError.BadRequest(TaskRefusals.NeededCameLater);
 
     private CreateOutcome Find(RefusedCreate create, bool isFreshEnough)
     {

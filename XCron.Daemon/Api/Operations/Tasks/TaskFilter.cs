@@ -6,6 +6,7 @@ using XCron.Daemon.Contract.Times;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -50,32 +51,36 @@ internal sealed record TaskFilter
     /// <summary>The query parameters of a filter.</summary>
     public static readonly IReadOnlyList<Field> Fields =
     [
-        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.StateFilters)}")
+        new(StateIs, FieldType.Text, FieldRefusals.AnyOf(Wording.List(TaskWords.StateFilters)))
         {
             Choices = TaskWords.StateFilters,
             Doc = "retrying: tasks with a run that waits for another attempt; their own state is running or waiting.",
         },
         KindFilter.TypeField,
-        new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
+        new(TagIs, FieldType.Text, FieldRefusals.Tag)
         {
             IsRepeated = true,
             Doc = "If given several times: only tasks that have all of these tags.",
         },
-        new(NameBegins, FieldType.Text, Names.Expected),
-        new(UrlBegins, FieldType.Text, "the beginning of callback.url, as it was given"),
-        new(Contains, FieldType.Text, $"1 to {MaxPartChars} characters")
+        new(NameBegins, TextKind.Name),
+        new(UrlBegins, FieldType.Text, FieldRefusals.UrlPrefix),
+        new(Contains, FieldType.Text, FieldRefusals.Characters(MaxPartChars))
         {
             Doc = "A part of the name, the title, callback.url or a tag. The case of A to Z does not matter.",
         },
-        new(LastRun, FieldType.Text, "\"failed\"") { Choices = ["failed"], Doc = "Only tasks whose last run failed." },
-        new(QueueIs, FieldType.Text, Names.Expected) { Doc = "Only tasks in this queue." },
-        new(CalendarIs, FieldType.Text, Names.Expected) { Doc = "Only tasks with this calendar." },
-        new(SetIs, FieldType.Text, Names.Expected) { Doc = "Only tasks of this set of apply." },
-        new(PausedByIs, FieldType.Text, "the paused_by of a task, such as restore")
+        new(LastRun, FieldType.Text, Wording.Same("\"failed\""))
+        {
+            Choices = ["failed"],
+            Doc = "Only tasks whose last run failed.",
+        },
+        new(QueueIs, TextKind.Name) { Doc = "Only tasks in this queue." },
+        new(CalendarIs, TextKind.Name) { Doc = "Only tasks with this calendar." },
+        new(SetIs, TextKind.Name) { Doc = "Only tasks of this set of apply." },
+        new(PausedByIs, FieldType.Text, FieldRefusals.PausedBy)
         {
             Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
         },
-        new(PauseTimeIs, FieldType.Text, "the pause_time of a task")
+        new(PauseTimeIs, FieldType.Text, FieldRefusals.PauseTime)
         {
             Doc = "Only tasks that were paused at exactly this time. All tasks that one call pauses have the same.",
         },

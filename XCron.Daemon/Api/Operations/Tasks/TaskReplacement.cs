@@ -11,6 +11,7 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -155,13 +156,7 @@ internal sealed class TaskReplacement(
         if (!hasSameType && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
             return backlog.ErrorOf(TaskFields.Type);
         if (!record.Runs.IsEmpty && (task.IsOneShot || !keepsId))
-        {
-            return new ApiError(
-                ApiCode.Conflict,
-                $"a run of task {record.Id}, which has this name, is in progress, so the task cannot be replaced; "
-                + "nothing was changed. Wait until the run has ended, or call cancelRun",
-                ApiReason.RunInProgress);
-        }
+            return new ApiError(ApiCode.Conflict, TaskRefusals.ReplacedIsRunning(record.Id), ApiReason.RunInProgress);
 
         return keepsId
             ? _planner.Update(ref task, record, nowMs, out planned)

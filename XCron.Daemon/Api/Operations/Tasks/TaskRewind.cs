@@ -3,6 +3,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -13,11 +14,6 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </summary>
 internal static class TaskRewind
 {
-    public const string Warning = "The runs that were sent early are sent again at their times, with the same ids. The "
-        + "service must forget these ids first, or it will take the runs for repetitions and do nothing.";
-
-    public const string NotNeeded = "Nothing was rewound: the task does not wait beyond its next run.";
-
     /// <summary>Null if there is an error, or nothing to rewind.</summary>
     public static UpdateTask? Make(TaskRecord task, ITaskReader state, long nowMs, out ApiError? error)
     {
@@ -44,12 +40,9 @@ internal static class TaskRewind
     private static ApiError? Refuse(TaskRecord task, long nowMs)
     {
         if (task.IsFollower)
-        {
-            return ApiError.BadRequest(
-                "rewind is true, but the task runs after another one; rewind the first task of its chain");
-        }
+            return ApiError.BadRequest(TaskRefusals.RewindOfFollower);
 
         return nowMs >= EarlyRuns.FirstRightMs ? null : new ApiError(
-            ApiCode.Conflict, "rewind is true, but the clock of this node is years behind; correct the clock instead");
+            ApiCode.Conflict, TaskRefusals.RewindWithWrongClock);
     }
 }

@@ -44,7 +44,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         // One of the fields names the task, and dry_run changes nothing.
         var changingFields = task.NamedFields - 1 - (task.Has(TaskFields.DryRun) ? 1 : 0);
         if (rewinds && changingFields > 1)
-            return ApiError.BadRequest("rewind is true; must be the only field besides task_id or name");
+            return ApiError.BadRequest(TaskRefusals.RewindNotAlone);
         return changingFields > 0 ? null : ApiError.BadRequest(TaskRefusals.NothingToChange);
     }
 

@@ -10,6 +10,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -55,14 +56,14 @@ internal sealed class UpdateTaskOperation(
         if (key.FindIn(state.Tasks) is not { } record)
             return key.NotFound();
         if (TaskRewind.Make(record, state.Tasks, state.NowMs, out var error) is not { } update)
-            return error is null ? ChangePresenter.Of(record.ToChangeResult(), [TaskRewind.NotNeeded]) : error;
+            return error is null ? ChangePresenter.Of(record.ToChangeResult(), [ChangeWarnings.NotRewound]) : error;
         if (isDryRun)
-            return await PreviewAsync(key, PlanOf(record, update), [TaskRewind.Warning]);
+            return await PreviewAsync(key, PlanOf(record, update), [ChangeWarnings.Rewound]);
 
         var outcome = await ProposeAsync(update);
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        return state.ResultOf(new() { Task = key }, outcome, [TaskRewind.Warning]);
+        return state.ResultOf(new() { Task = key }, outcome, [ChangeWarnings.Rewound]);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>

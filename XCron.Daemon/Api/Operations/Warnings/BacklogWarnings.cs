@@ -33,7 +33,7 @@ internal static class BacklogWarnings
         var named = WaitingTimes.Name(times, task, state.Tasks);
         var isFirstHeld = state.Tasks.Order.HoldOf(task, times[0]) is not null;
         yield return ChangeWarnings.ResumeSends(
-            DebtWarnings.NameOf(task), named, isFirstHeld ? ChangeWarnings.WaitsFirst : "");
+            DebtWarnings.NameOf(task), named, isFirstHeld ? ChangeWarnings.WaitsFirst : Wording.None);
     }
 
     /// <summary>For a task that has just got in_order.</summary>

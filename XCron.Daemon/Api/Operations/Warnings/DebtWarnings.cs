@@ -13,7 +13,7 @@ internal static class DebtWarnings
         if (task is not { IsWatched: true })
             return [];
         var count = new RecordAccount(task).DebtCount;
-        return count > 0 ? [OfEnded(count, NameOf(task))] : [];
+        return count > 0 ? [OfEnded(count, Wording.Same(NameOf(task)))] : [];
     }
 
     public static Wording OfEnded(long count, Wording whose) => count == 1

@@ -42,12 +42,10 @@ internal sealed class TaskValidator(
 
     private static readonly ApiError NeedsNoZone = ApiError.BadRequest(TaskRefusals.NeedsNoZone);
 
-    private static readonly ApiError PeriodicIfPast = ApiError.BadRequest(
-        "if_past is \"run\", but a periodic task begins with its next run; leave it out, and use runTask with "
-        + "scheduled_time for a past one");
+    private static readonly ApiError PeriodicIfPast = ApiError.BadRequest(TaskRefusals.PeriodicIfPast);
 
     private static readonly ApiError RenameOutsideApply =
-        ApiError.BadRequest("renamed_from is given, but only apply takes it; use apply, or rename with updateTask");
+        ApiError.BadRequest(TaskRefusals.RenameOutsideApply);
 
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
@@ -384,8 +382,8 @@ internal sealed class TaskValidator(
         ApiCode.BadExpression,
         Wording.Concat(
             endAtMs == 0 ? ScheduleRefusals.NeverAgain : TaskRefusals.NotBeforeEnd(UnixTime.Format(endAtMs)),
-            hasCalendar ? TaskRefusals.OnWorkingDays : "",
-            endAtMs == 0 ? "" : TaskRefusals.UseLaterEnd))
+            hasCalendar ? TaskRefusals.OnWorkingDays : Wording.None,
+            endAtMs == 0 ? Wording.None : TaskRefusals.UseLaterEnd))
     {
         MayBeRepeatedCreate = true,
     };
@@ -397,7 +395,7 @@ internal sealed class TaskValidator(
         if (_urls.Check(task.Bytes(TaskFields.Url)) is { } error)
             return error;
         if (task.Has(TaskFields.Body) && task.Has(TaskFields.Text))
-            return ApiError.BadRequest("callback.body and callback.text are both given; leave one of them out");
+            return ApiError.BadRequest(RequestRefusals.LeaveOneOut("callback.body", "callback.text"));
         if (!task.IsGet)
             return null;
         if (task.IsSet(TaskFields.Body))
@@ -431,7 +429,7 @@ internal sealed class TaskValidator(
         if (task.IsSet(TaskFields.Set))
             return ApiError.BadRequest(TaskRefusals.SetWithoutName);
         if (task.IsSet(TaskFields.IfExists))
-            return ApiError.BadRequest("if_exists is \"replace\", but name is not given");
+            return ApiError.BadRequest(TaskRefusals.ReplaceWithoutName);
         return null;
     }
 }

@@ -2,10 +2,11 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.StatusMessages;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Tests.StatusMessages;
+namespace XCron.Daemon.Tests.Text;
 
 internal sealed partial class StoredErrorsTests
 {
@@ -65,10 +66,32 @@ internal sealed partial class StoredErrorsTests
     [TestCase("order is 1001; expected 0", "expect")]
     [TestCase("the job failed: order 1001", "job_failed")]
     [TestCase("may have been sent: connection reset; not sent again", "in_doubt")]
+    [TestCase("may have been sent: a reason that was too lo", "in_doubt")]
     [TestCase("the task was paused; 3 due times", "paused")]
     [TestCase("something else", "other")]
     public void A_kind_has_no_values(string error, string? kind) =>
         Assert.That(StoredErrors.KindOf(error), Is.EqualTo(kind));
+
+    [Test]
+    public void An_error_gives_its_values_and_the_cause_behind_its_additions()
+    {
+        const string Error = "attempt 2: HTTP 429; Retry-After was cut short";
+
+        var (entry, values) = StoredErrors.CauseOf(Error)!.Value;
+
+        Assert.That((entry, values.Single()), Is.EqualTo((RunErrors.HttpStatus, "429")));
+    }
+
+    [Test]
+    public void Only_a_skip_at_the_deadline_is_read_as_one(
+        [Values] SkipReason reason, [Values("", "; 3 due times")] string addition, [Values(1, 3)] int count)
+    {
+        var skip = RunEnding.RowOfSkip(scheduledMs: 1, reason, count, nowMs: 2, node: 1);
+
+        Assert.That(
+            RunEnding.IsSkipAtDeadline(skip with { Error = skip.Error + addition }),
+            Is.EqualTo(reason == SkipReason.Deadline));
+    }
 
     [GeneratedRegex("""\"\s*\+\s*\$?\"(?#two literals in a row)""")]
     private static partial Regex JoinedLiterals();

@@ -1,12 +1,11 @@
 using System.Globalization;
-using XCron.Daemon.Text.Errors;
 
-namespace XCron.Daemon.StatusMessages;
+namespace XCron.Daemon.Text.Errors;
 
 /// <summary>
 /// Reads the errors that xcron itself has stored, which are English. What a service or a worker wrote stays as it is,
-/// and so does an unknown error. It also translates the details of findings, such as "5 % are free". Only what people
-/// see depends on the result.
+/// and so does an unknown error. It also translates the details of findings, such as "5 % are free". No other code
+/// looks into the text of an error. The applier must not use this, because new patterns would change old logs.
 /// </summary>
 internal static class StoredErrors
 {
@@ -59,7 +58,7 @@ internal static class StoredErrors
         RunErrors.NotJson,
         RunErrors.JobSilent,
         RunErrors.JobTimeout,
-        new("in_doubt", "may have been sent: #; not sent again*", "可能已发出：{0}，不再发送{1}"),
+        RunErrors.MayHaveBeenSent,
         RunErrors.NodeLost,
         new("in_doubt", "the node stopped before the end of the response", "节点在响应结束之前停止"),
         new("in_doubt", "the connection broke before the end of the response", "连接在响应结束之前中断"),
@@ -128,28 +127,8 @@ internal static class StoredErrors
         .. Frozen.Concat(RunErrors.Added).OrderBy(static error => error != RunErrors.RetryAfterCut), .. AlertErrors.All,
     ];
 
-    /// <summary>A stable word without the values, such as timeout or http_500. Null if there is no error.</summary>
-    public static string? KindOf(string? error) => string.IsNullOrEmpty(error) ? null : Find(error) switch
-    {
-        null => Other,
-
-        // Marks has the * or # of each value. So "attempt 2: HTTP 500" has the kind of its second value.
-        ({ Kind: null } around, var values) => KindOf(values[around.Marks.IndexOf('#')]),
-        ({ Kind: "http" }, var values) => int.TryParse(values[0], CultureInfo.InvariantCulture, out var status)
-            ? $"http_{status}"
-            : Other,
-        var (entry, _) => entry.Kind,
-    };
-
-    public static string InChinese(string error)
-    {
-        if (Find(error) is not var (entry, values))
-            return error;
-        object[] parts = [.. values.Select((value, index) => entry.Marks[index] == '#' ? InChinese(value) : value)];
-        return string.Format(CultureInfo.InvariantCulture, entry.Chinese, parts);
-    }
-
-    private static (RunError Entry, string[] Values)? Find(string error)
+    /// <summary>The entry whose pattern a stored error has, and its values. Null if the error is unknown.</summary>
+    public static (RunError Entry, string[] Values)? Read(string? error)
     {
         foreach (var entry in All)
         {
@@ -158,5 +137,35 @@ internal static class StoredErrors
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Like <see cref="Read"/>, but without the texts that only add to an error. So "attempt 2: HTTP 500" gives the
+    /// entry for HTTP, with the value 500.
+    /// </summary>
+    public static (RunError Entry, string[] Values)? CauseOf(string? error) => Read(error) switch
+    {
+        ({ Kind: null } around, var values) => CauseOf(values[around.Marks.IndexOf('#')]),
+        var found => found,
+    };
+
+    public static bool Is(string? error, RunError entry) => CauseOf(error)?.Entry == entry;
+
+    /// <summary>A stable word without the values, such as timeout or http_500. Null if there is no error.</summary>
+    public static string? KindOf(string? error) => string.IsNullOrEmpty(error) ? null : CauseOf(error) switch
+    {
+        null => Other,
+        ({ Kind: "http" }, var values) => int.TryParse(values[0], CultureInfo.InvariantCulture, out var status)
+            ? $"http_{status}"
+            : Other,
+        var (entry, _) => entry.Kind,
+    };
+
+    public static string InChinese(string error)
+    {
+        if (Read(error) is not var (entry, values))
+            return error;
+        object[] parts = [.. values.Select((value, index) => entry.Marks[index] == '#' ? InChinese(value) : value)];
+        return string.Format(CultureInfo.InvariantCulture, entry.Chinese, parts);
     }
 }
