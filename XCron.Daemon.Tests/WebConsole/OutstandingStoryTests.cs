@@ -21,7 +21,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"misfire":"fire_all","max_runs":2""");
         var latest = (await Receiver.WaitForAsync(2)).MaxBy(static call => call.ScheduledSeconds)!;
         await Tab.GoToAsync("/alerts");
-        await Tab.SeesAsync("outstanding");
+        await Expect(Tab.Page.Locator("#problems")).ToContainTextAsync("2 runs of settle are outstanding");
         await Tab.GoToAsync("/");
         await Expect(Tab.Page.Locator("#problems")).ToContainTextAsync("2 runs of settle are outstanding");
         await Expect(Tab.Page.Locator("#problems li")).ToContainTextAsync("failed: HTTP 504");
