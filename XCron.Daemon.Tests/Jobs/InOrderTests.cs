@@ -256,7 +256,7 @@ internal sealed class InOrderTests : IDisposable
 
         var alert = EndOf("job", IncidentKind.TaskFailing);
         Assert.That(alert.ToMessage(isNew: false, []).In(default), Does.Match("(?s)succeeds again.*paused.*Resume"));
-        Assert.That(alert.Command, Is.EqualTo("xcron resume job"));
+        Assert.That(alert.Run?.Next?.Command, Is.EqualTo("xcron resume job"));
     }
 
     [Test]

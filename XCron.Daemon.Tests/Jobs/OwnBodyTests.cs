@@ -188,12 +188,12 @@ internal sealed class OwnBodyTests : IDisposable
 
         var alerts = AlertsNow();
         Assert.That(alerts[0].ToMessage(isNew: true, []).Body.English, Does.Contain("its own body"));
-        Assert.That(alerts[0].Command, Is.EqualTo($"xcron retry {own.RunId}"));
-        Assert.That(alerts[1].Command, Is.EqualTo($"xcron retry {_world.Calls[0].RunId}"));
+        Assert.That(alerts[0].Run?.Next?.Command, Is.EqualTo($"xcron retry {own.RunId}"));
+        Assert.That(alerts[1].Run?.Next?.Command, Is.EqualTo($"xcron retry {_world.Calls[0].RunId}"));
         Assert.That(SecondsOf((await QueryAsync()).GetProperty("next_repair")), Is.EqualTo(10));
 
         await _world.OnJobAsync("updateTask", """ "callback": {"method": "GET"} """);
-        Assert.That(AlertsNow()[0].Command, Is.EqualTo("xcron get job"));
+        Assert.That(AlertsNow()[0].Run?.Next?.Command, Is.EqualTo("xcron get job"));
 
         TaskAlert[] AlertsNow() =>
         [

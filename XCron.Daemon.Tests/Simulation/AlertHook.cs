@@ -69,13 +69,13 @@ internal sealed class AlertHook
         Advice[] advice =
         [
             .. from incident in message.Incidents
-            let command = message.DetailsOf(incident)?.Command
+            let command = message.DetailsOf(incident)?.Run?.Next?.Command
             where !string.IsNullOrEmpty(command)
             select new Advice(incident.Name, sender.State.Find(new TaskId((long)incident.Subject))!.Revision, command),
         ];
         if (Reader is { } reader)
             _world.Agenda.After(0, () => Array.ForEach(advice, reader));
-        Calls.Add(new AlertCall(_world.History.NowMs, sender, message.UpTo, message.Incidents) { Advice = advice });
+        Calls.Add(new AlertCall(_world.History.NowMs, sender, state.News, message.Incidents) { Advice = advice });
     }
 }
 

@@ -156,6 +156,7 @@ internal static class AlertMessages
     }
 }
 
+/// <summary>A summary has them in this order.</summary>
 internal enum TaskNews
 {
     Outstanding,

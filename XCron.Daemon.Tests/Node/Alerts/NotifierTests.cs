@@ -119,6 +119,17 @@ internal sealed class NotifierTests
             ]));
     }
 
+    [TestCase("no order a7f", "no order c0d", 1)]
+    [TestCase("HTTP 500", "HTTP 404", 2)]
+    public async Task The_kind_of_its_error_is_the_cause_of_a_failure_in_a_family(string one, string other, int lines)
+    {
+        FailOrder(1, one);
+        FailOrder(2, other);
+        await TurnAsync(Node(First), 12);
+
+        Assert.That(_offered.Single().Lines, Has.Count.EqualTo(lines));
+    }
+
     [Test]
     public async Task Earlier_news_does_not_split_orders_that_fail_together([Range(1, 9, 4)] int secondsLater)
     {
@@ -145,7 +156,7 @@ internal sealed class NotifierTests
 
         for (var order = 1; order <= 21; order++)
         {
-            FailOrder(order, new string('x', order));
+            FailOrder(order, $"HTTP {400 + order}");
             await TurnAsync(node, 1);
         }
 

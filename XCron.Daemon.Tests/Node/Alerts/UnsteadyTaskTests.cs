@@ -258,7 +258,8 @@ internal sealed class UnsteadyTaskTests : IDisposable
         using var _ = Assert.EnterMultipleScope();
         Assert.That(InChat[^1].Summary, endsFailing ? Is.AnyOf(Failed, StillFailing) : Does.EndWith(Recovered));
         Assert.That(
-            InChat.Count(static message => message.Unsteady.All(static news => news.Trend == Trend.ComesAndGoes)),
+            InChat.Count(static message =>
+                message.News.Unsteady.Values.All(static news => news.Trend == Trend.ComesAndGoes)),
             Is.LessThanOrEqualTo(HeardBy(Hook).Count),
             "only a task that has settled sends a message without a change");
     }

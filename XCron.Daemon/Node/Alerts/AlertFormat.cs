@@ -42,14 +42,12 @@ internal static partial class AlertFormat
             AlertProduct.Webhook =>
                 new(to.Url, Body(json => WebhookFormat.Write(json, message, now)), id) { IsSigned = true },
             AlertProduct.Mail => new(to.Url, default, id) { Mail = MailFormat.Write(to.Account!, message) },
-            AlertProduct.Teams => new(to.Url, ChatBody(message, WriteTeams), id),
-            AlertProduct.Telegram =>
-                new(to.Url, ChatBody(message, (json, chat) => WriteTelegram(json, chat, to.ChatId!)), id),
-            AlertProduct.Slack => new(to.Url, ChatBody(message, WriteSlack), id),
-            AlertProduct.DingTalk => new(SignDingTalk(to, now), ChatBody(message, WriteDingTalk), id),
-            AlertProduct.Feishu =>
-                new(to.Url, ChatBody(message, (json, chat) => WriteFeishu(json, chat, to.Secret, now)), id),
-            _ => new(to.Url, ChatBody(message, WriteWeCom), id),
+            AlertProduct.Teams => new(to.Url, ChatBody(message, ForTeams), id),
+            AlertProduct.Telegram => new(to.Url, ChatBody(message, chat => ForTelegram(chat, to.ChatId!)), id),
+            AlertProduct.Slack => new(to.Url, ChatBody(message, ForSlack), id),
+            AlertProduct.DingTalk => new(SignDingTalk(to, now), ChatBody(message, ForDingTalk), id),
+            AlertProduct.Feishu => new(to.Url, ChatBody(message, chat => ForFeishu(chat, to.Secret, now)), id),
+            _ => new(to.Url, ChatBody(message, ForWeCom), id),
         };
 
     /// <summary>Interprets the response of the product, and removes the secrets of the address from it.</summary>
@@ -90,23 +88,20 @@ internal static partial class AlertFormat
     private static string Hmac(string key, string text) =>
         Convert.ToBase64String(HMACSHA256.HashData(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(text)));
 
-    private static void WriteSlack(Utf8JsonWriter json, Chat chat)
+    private static JsonObject ForSlack(Chat chat)
     {
         // A section has at most 3000 characters.
         const int MaxBytes = 2900;
         var text = Fit($"*{chat.Title(ChatText.OfSlack)}*", chat, MaxBytes, line => LineOf(line, ChatText.OfSlack));
+        var section = new JsonObject
+        {
+            ["type"] = "section",
+            ["text"] = new JsonObject { ["type"] = "mrkdwn", ["text"] = text },
+        };
 
         // Slack shows this in notifications. Mattermost shows nothing else, and reads it as Markdown with @mentions.
-        json.WriteString("text"u8, Fit(chat.Title(Strict), chat, MaxBytes, line => LineOf(line, Strict, bold: "")));
-        json.WriteStartArray("blocks"u8);
-        json.WriteStartObject();
-        json.WriteString("type"u8, "section"u8);
-        json.WriteStartObject("text"u8);
-        json.WriteString("type"u8, "mrkdwn"u8);
-        json.WriteString("text"u8, text);
-        json.WriteEndObject();
-        json.WriteEndObject();
-        json.WriteEndArray();
+        var plain = Fit(chat.Title(Strict), chat, MaxBytes, line => LineOf(line, Strict, bold: ""));
+        return new() { ["text"] = plain, ["blocks"] = new JsonArray(section) };
 
         // Harmless in Slack and in Mattermost. Unlike OfSlack, it also replaces angle brackets.
         static string Strict(string text) => ChatText.EscapeForSlack(ChatText.Of(text));
@@ -122,7 +117,7 @@ internal static partial class AlertFormat
     }
 
     /// <summary>An Adaptive Card, for the webhook of a workflow. A TextRun is not read as Markdown.</summary>
-    private static void WriteTeams(Utf8JsonWriter json, Chat chat)
+    private static JsonObject ForTeams(Chat chat)
     {
         JsonArray body = [Block(Run(chat.Title(ChatText.OfTeams), isBold: true))];
         foreach (var line in chat.Lines)
@@ -133,7 +128,7 @@ internal static partial class AlertFormat
             body.Add(Block(subject, Run($" {TextOf(line, ChatText.OfTeams)}")));
         }
 
-        if (chat.Message.RestAfter(chat.Listed) is { } rest)
+        if (chat.Rest is { } rest)
             body.Add(Block(Run(rest)));
         var card = new JsonObject
         {
@@ -142,11 +137,9 @@ internal static partial class AlertFormat
             ["version"] = "1.2",
             ["body"] = body,
         };
-        json.WriteString("type"u8, "message"u8);
-        json.WriteStartArray("attachments"u8);
-        new JsonObject { ["contentType"] = "application/vnd.microsoft.card.adaptive", ["content"] = card }
-            .WriteTo(json);
-        json.WriteEndArray();
+        var attachment =
+            new JsonObject { ["contentType"] = "application/vnd.microsoft.card.adaptive", ["content"] = card };
+        return new() { ["type"] = "message", ["attachments"] = new JsonArray(attachment) };
 
         static JsonNode Block(params JsonNode[] runs) =>
             new JsonObject { ["type"] = "RichTextBlock", ["inlines"] = new JsonArray(runs) };
@@ -155,16 +148,17 @@ internal static partial class AlertFormat
             new() { ["type"] = "TextRun", ["text"] = text, ["weight"] = isBold ? "Bolder" : "Default" };
     }
 
-    private static void WriteTelegram(Utf8JsonWriter json, Chat chat, string chatId)
+    private static JsonObject ForTelegram(Chat chat, string chatId)
     {
         // A message has at most 4096 characters, not counting its tags.
         const int MaxBytes = 4000;
-        json.WriteString("chat_id"u8, chatId);
-        json.WriteString("parse_mode"u8, "HTML"u8);
-        json.WriteString("text"u8, Fit($"<b>{Escape(chat.Title(ChatText.Of))}</b>", chat, MaxBytes, LineOf));
-        json.WriteStartObject("link_preview_options"u8);
-        json.WriteBoolean("is_disabled"u8, true);
-        json.WriteEndObject();
+        return new()
+        {
+            ["chat_id"] = chatId,
+            ["parse_mode"] = "HTML",
+            ["text"] = Fit($"<b>{Escape(chat.Title(ChatText.Of))}</b>", chat, MaxBytes, LineOf),
+            ["link_preview_options"] = new JsonObject { ["is_disabled"] = true },
+        };
 
         // Texts are cut before they are escaped, because Telegram refuses half an entity.
         static string Escape(string text) => ChatText.EscapeForSlack(text).Replace("\"", "&quot;");
@@ -179,74 +173,51 @@ internal static partial class AlertFormat
         }
     }
 
-    private static void WriteDingTalk(Utf8JsonWriter json, Chat chat)
+    private static JsonObject ForDingTalk(Chat chat) => new()
     {
-        const int MaxBytes = 15_000;
-        json.WriteString("msgtype"u8, "markdown"u8);
-        json.WriteStartObject("markdown"u8);
-        json.WriteString("title"u8, chat.Title(ChatText.Of));
-        json.WriteString("text"u8, Markdown(chat, MaxBytes));
-        json.WriteEndObject();
-    }
+        ["msgtype"] = "markdown",
+        ["markdown"] =
+            new JsonObject { ["title"] = chat.Title(ChatText.Of), ["text"] = Markdown(chat, mostBytes: 15_000) },
+    };
 
-    private static void WriteWeCom(Utf8JsonWriter json, Chat chat)
+    /// <summary>The content has at most 4096 bytes.</summary>
+    private static JsonObject ForWeCom(Chat chat) => new()
     {
-        // The content has at most 4096 bytes.
-        const int MaxBytes = 4000;
-        json.WriteString("msgtype"u8, "markdown"u8);
-        json.WriteStartObject("markdown"u8);
-        json.WriteString("content"u8, Markdown(chat, MaxBytes));
-        json.WriteEndObject();
-    }
+        ["msgtype"] = "markdown",
+        ["markdown"] = new JsonObject { ["content"] = Markdown(chat, mostBytes: 4000) },
+    };
 
-    private static void WriteFeishu(Utf8JsonWriter json, Chat chat, string secret, DateTimeOffset now)
+    private static JsonObject ForFeishu(Chat chat, string secret, DateTimeOffset now)
     {
+        var request = new JsonObject();
         if (secret.Length > 0)
         {
             // Unlike DingTalk, Feishu uses the text as the key and signs an empty message.
             var timestamp = now.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
-            json.WriteString("timestamp"u8, timestamp);
-            json.WriteString("sign"u8, Hmac(key: $"{timestamp}\n{secret}", text: ""));
+            request["timestamp"] = timestamp;
+            request["sign"] = Hmac(key: $"{timestamp}\n{secret}", text: "");
         }
 
-        json.WriteString("msg_type"u8, "post"u8);
-        json.WriteStartObject("content"u8);
-        json.WriteStartObject("post"u8);
-        json.WriteStartObject("zh_cn"u8);
-        json.WriteString("title"u8, chat.Title(ChatText.Of));
-        json.WriteStartArray("content"u8);
-        foreach (var line in chat.Lines)
+        JsonArray rows = [.. chat.Lines.Select(RowOf)];
+        if (chat.Rest is { } rest)
+            rows.Add(Row(Text(rest)));
+        var post = new JsonObject { ["title"] = chat.Title(ChatText.Of), ["content"] = rows };
+        request["msg_type"] = "post";
+        request["content"] = new JsonObject { ["post"] = new JsonObject { ["zh_cn"] = post } };
+        return request;
+
+        static JsonNode RowOf(AlertLine line)
         {
-            json.WriteStartArray();
-            json.WriteStartObject();
-            json.WriteString("tag"u8, line.Link is null ? "text"u8 : "a"u8);
-            json.WriteString("text"u8, SubjectOf(line, ChatText.Of));
-            if (line.Link is not null)
-                json.WriteString("href"u8, line.Link);
-            json.WriteEndObject();
-            WriteText(json, $" {TextOf(line, ChatText.Of)}");
-            json.WriteEndArray();
+            var subject = SubjectOf(line, ChatText.Of);
+            var text = Text($" {TextOf(line, ChatText.Of)}");
+            return Row(line.Link is null ? Text(subject) : Link(subject, line.Link), text);
         }
 
-        if (chat.Message.RestAfter(chat.Listed) is { } rest)
-        {
-            json.WriteStartArray();
-            WriteText(json, rest);
-            json.WriteEndArray();
-        }
+        static JsonNode Row(params JsonNode[] parts) => new JsonArray(parts);
 
-        json.WriteEndArray();
-        json.WriteEndObject();
-        json.WriteEndObject();
-        json.WriteEndObject();
-    }
+        static JsonObject Text(string text) => new() { ["tag"] = "text", ["text"] = text };
 
-    private static void WriteText(Utf8JsonWriter json, string text)
-    {
-        json.WriteStartObject();
-        json.WriteString("tag"u8, "text"u8);
-        json.WriteString("text"u8, text);
-        json.WriteEndObject();
+        static JsonObject Link(string text, string url) => new() { ["tag"] = "a", ["text"] = text, ["href"] = url };
     }
 
     private static string Markdown(Chat chat, int mostBytes) => Fit(
@@ -313,11 +284,11 @@ internal static partial class AlertFormat
     }
 
     /// <summary>Leaves out lines until the request is small enough as it is sent.</summary>
-    private static byte[] ChatBody(AlertMessage message, Action<Utf8JsonWriter, Chat> write)
+    private static byte[] ChatBody(AlertMessage message, Func<Chat, JsonObject> format)
     {
         for (var listed = Math.Min(message.Lines.Count, MaxLines); ; listed--)
         {
-            var body = Body(json => write(json, new Chat(message, listed)));
+            var body = Body(json => format(new Chat(message, listed)).WriteTo(json));
             if (body.Length <= MaxChatBytes || listed == 0)
                 return body;
         }
@@ -327,12 +298,7 @@ internal static partial class AlertFormat
     {
         using var stream = new MemoryStream();
         using (var json = new Utf8JsonWriter(stream, Json))
-        {
-            json.WriteStartObject();
             write(json);
-            json.WriteEndObject();
-        }
-
         return stream.ToArray();
     }
 
@@ -344,6 +310,8 @@ internal static partial class AlertFormat
     private sealed record Chat(AlertMessage Message, int Listed)
     {
         public IEnumerable<AlertLine> Lines => Message.Lines.Take(Listed);
+
+        public string? Rest => Message.RestAfter(Listed);
 
         public string Title(Func<string, string> inert) => Utf8Text.CutVisibly(inert(Message.Title), MaxTitleBytes);
     }

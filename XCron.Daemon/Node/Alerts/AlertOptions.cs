@@ -32,6 +32,9 @@ internal sealed class AlertOptions
     /// <summary>The time zone of the times in messages.</summary>
     public Zone Zone { get; init; } = Zone.Utc;
 
+    /// <summary>The address of a page of the console. Null without a console_url.</summary>
+    public string? LinkTo(string page) => ConsoleUrl.Length == 0 ? null : $"{ConsoleUrl.TrimEnd('/')}/{page}";
+
     /// <summary>Takes the settings that can change while the node runs.</summary>
     public void Reload(AlertOptions newer) => _now = newer._now;
 

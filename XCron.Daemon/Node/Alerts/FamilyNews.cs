@@ -2,13 +2,16 @@ using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>The same for all incidents of one family that have one cause, or that have ended in the same way.</summary>
-internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
+internal sealed record FamilyNews(FamilyName Name, TaskNews What, (int HttpStatus, int Work, string? ErrorKind) Cause)
 {
+    public bool IsOver => What != TaskNews.Failed;
+
     /// <summary>
     /// The news of each incident that is the failure of a one-time task in a family. A task whose name has no id is a
     /// family by itself, and is left out.
@@ -32,14 +35,9 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
         return news;
     }
 
-    private static FamilyNews Of(Incident incident, FamilyName family)
-    {
-        // Digits are left out, so that "order 17 not found" and "order 18 not found" are one cause.
-        var error = string.Concat(incident.Detail.Where(static sign => !char.IsAsciiDigit(sign)));
-        return AlertMessage.IsOver(incident)
-            ? new(family, IsOver: true, $"{incident.Dismissed}")
-            : new(family, IsOver: false, $"{incident.HttpStatus} {incident.Work} {error}");
-    }
+    private static FamilyNews Of(Incident incident, FamilyName family) => AlertMessage.IsOver(incident)
+        ? new(family, incident.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered, Cause: default)
+        : new(family, TaskNews.Failed, (incident.HttpStatus, incident.Work, StoredErrors.KindOf(incident.Detail)));
 
     private sealed class Members : IFamilyGroup<Members>
     {
@@ -56,8 +54,7 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 /// </summary>
 internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 {
-    public static readonly TimeSpan First = TimeSpan.FromMinutes(5);
-
+    private static readonly TimeSpan First = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
     /// <summary>
@@ -72,34 +69,26 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     // The timestamp at which Gathers began to delay the current message, or null.
     private long? _gathersSince;
 
-    /// <summary>
-    /// Whether a message that is due should wait, because the news of a family in it has only just begun. If 100 orders
-    /// fail within seconds, it would otherwise report the first few, and the rest would follow only after a pause. It
-    /// waits only once, for at most the time within which events become one message (<see cref="Notifier.Together"/>).
-    /// </summary>
-    public bool Gathers(AlertMessage message)
+    /// <summary>Whether a message that is due should wait: all its news is in a pause, or some is gathering.</summary>
+    public bool Delays(AlertNews news)
     {
-        var freshFromMs = (time.GetUtcNow() - Notifier.Together).ToUnixTimeMilliseconds();
-        var hasFreshNews = message.Count < MaxWaiting && NewsOf(message).Any(same =>
-            same.Key is { } news && same.Min(one => news.IsOver ? one.EndedMs : one.BeganMs) > freshFromMs);
-        _gathersSince = hasFreshNews ? _gathersSince ?? time.GetTimestamp() : null;
-        return _gathersSince is { } since && time.GetElapsedTime(since) < Notifier.Together;
+        var urgent = news.FindUrgent();
+        if (urgent.Length >= MaxWaiting)
+        {
+            _gathersSince = null;
+            return false;
+        }
+
+        var groups = GroupByNews(urgent, FamilyNews.Of(news.All, tasks));
+        return groups.All(IsInPause) || Gathers(groups);
     }
 
-    /// <summary>
-    /// Whether the message has only news of families that are in their pause, and no count of failures has become much
-    /// worse.
-    /// </summary>
-    public bool Delays(AlertMessage message) => message.Count < MaxWaiting && NewsOf(message).All(same =>
-        same.Key is { } news && _sent.TryGetValue(news, out var last) && time.GetElapsedTime(last.SentAt) < last.Pause
-        && (news.IsOver || !Findings.IsMuchWorse(last.Count + same.Count(), last.Count)));
-
-    public void NoteSent(AlertMessage message)
+    public void NoteSent(AlertNews sent)
     {
         _gathersSince = null;
         foreach (var (news, _) in _sent.Where(one => time.GetElapsedTime(one.Value.SentAt) > 2 * Longest).ToArray())
             _sent.Remove(news);
-        Note(NewsOf(message), time.GetTimestamp());
+        Note(GroupByNews(sent.Incidents, FamilyNews.Of(sent.All, tasks)), time.GetTimestamp());
     }
 
     /// <summary>
@@ -107,24 +96,24 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     /// forgets an incident once its end has been reported. So the pause for ended incidents cannot be rebuilt, and the
     /// next message about such ends can come early.
     /// </summary>
-    public void Recall(AlertState state, ulong address)
+    public void Recall(Incident[] incidents, AlertState state, ulong address)
     {
         _sent.Clear();
-        var families = FamilyNews.Of(state.Incidents, tasks);
+        var families = FamilyNews.Of(incidents, tasks);
         var receivedBefore = 0L;
         foreach (var sent in state.Messages.Where(one => one.Address == address && one.Error == ""))
         {
             // All news is numbered. Opened is the number of an incident's beginning, and Told the last one received. So
             // the message had the incidents that began after the previous message's Told, up to its own.
-            var reported = state.Incidents
-                .Where(one => one.Closed == 0 && one.Opened > receivedBefore && one.Opened <= sent.Told);
+            var reported =
+                incidents.Where(one => one.Closed == 0 && one.Opened > receivedBefore && one.Opened <= sent.Told);
 
             // A clock that was far ahead must not make the pause longer.
             var age = time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(sent.SentMs);
             if (age > -Notifier.Together && age <= 2 * Longest)
             {
                 var ageTicks = (long)(age.TotalSeconds * time.TimestampFrequency);
-                Note(NewsOf(reported, families), time.GetTimestamp() - ageTicks);
+                Note(GroupByNews(reported, families), time.GetTimestamp() - ageTicks);
             }
 
             receivedBefore = sent.Told;
@@ -135,16 +124,32 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     /// Groups incidents by their news; the key is null for those without a family. IsPattern is cleared, because a
     /// family can be merged in one message and not in the next, and must keep its pause.
     /// </summary>
-    private static IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(
+    private static ILookup<FamilyNews?, Incident> GroupByNews(
         IEnumerable<Incident> incidents, Dictionary<Incident, FamilyNews> families) =>
-        incidents.GroupBy(incident => families.GetValueOrDefault(incident) is { } news
+        incidents.ToLookup(incident => families.GetValueOrDefault(incident) is { } news
             ? news with { Name = news.Name with { IsPattern = false } }
             : null);
 
-    private IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(AlertMessage message) =>
-        NewsOf(message.Incidents, FamilyNews.Of(message.AllIncidents, tasks));
+    /// <summary>A pause ends early if the count of failures has become much worse.</summary>
+    private bool IsInPause(IGrouping<FamilyNews?, Incident> same) =>
+        same.Key is { } news && _sent.TryGetValue(news, out var last) && time.GetElapsedTime(last.SentAt) < last.Pause
+        && (news.IsOver || !Findings.IsMuchWorse(last.Count + same.Count(), last.Count));
 
-    private void Note(IEnumerable<IGrouping<FamilyNews?, Incident>> news, long sentAt)
+    /// <summary>
+    /// Whether the news of a family has only just begun. If 100 orders fail within seconds, the message would otherwise
+    /// report the first few, and the rest would follow only after a pause. It waits only once, for at most the time
+    /// within which events become one message (<see cref="Notifier.Together"/>).
+    /// </summary>
+    private bool Gathers(ILookup<FamilyNews?, Incident> groups)
+    {
+        var freshFromMs = (time.GetUtcNow() - Notifier.Together).ToUnixTimeMilliseconds();
+        var hasFreshNews = groups.Any(same =>
+            same.Key is { } news && same.Min(one => news.IsOver ? one.EndedMs : one.BeganMs) > freshFromMs);
+        _gathersSince = hasFreshNews ? _gathersSince ?? time.GetTimestamp() : null;
+        return _gathersSince is { } since && time.GetElapsedTime(since) < Notifier.Together;
+    }
+
+    private void Note(ILookup<FamilyNews?, Incident> news, long sentAt)
     {
         foreach (var same in news.Where(static same => same.Key is not null))
         {

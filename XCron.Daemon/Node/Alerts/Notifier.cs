@@ -49,20 +49,21 @@ internal sealed class Notifier(
     // When this node first saw news that waits for a message. Null if none waits.
     private long? _newsSince;
 
-    // When the last message failed, and how long this node waits after that. Null and zero after a success.
-    private long? _waitsSince;
-    private TimeSpan _wait;
+    // When the last message failed, and how long this node waits after that. Null after a success.
+    private (long Since, TimeSpan Wait)? _backOff;
 
     // The newest event that is not for this address, and when this node saw it. See SkipsAfter.
     private (long News, long Since)? _toSkip;
 
-    // The first message that the address has refused, and the last event that it had received then.
-    private (long? Received, AlertMessage Message)? _refused;
+    // The first message that the address has refused.
+    private AlertMessage? _refused;
 
     // The result of the last message, until it is in the log. No other message is sent before that.
     private RecordAlert? _unrecorded;
 
     private bool IsForPeople => to.Product != AlertProduct.Webhook;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>The session that now sends the messages for an address.</summary>
     public static OwnerSession SenderOf(ulong address, ITaskReader tasks) =>
@@ -78,16 +79,22 @@ internal sealed class Notifier(
             return;
         }
 
-        if (SenderOf(to.Hash, tasks) != self)
+        var state = tasks.Alerts;
+        var failure = AlertTurns.LastFailure(to.Hash, state);
+        if (AlertTurns.SenderOf(to.Hash, state, tasks.Ownership) != self)
         {
-            StopBeingSender();
+            _isSender = false;
+            _newsSince = null;
+
+            // Another node has delivered, so earlier failures must not delay the next message.
+            if (failure is null)
+                _backOff = null;
             return;
         }
 
-        var state = ReadState();
         if (!_isSender && IsForPeople)
         {
-            _families.Recall(state, to.Hash);
+            _families.Recall(IncidentsOf(state), state, to.Hash);
             _unsteady.Recall(state, to.Hash);
         }
 
@@ -99,79 +106,60 @@ internal sealed class Notifier(
             return;
         }
 
-        var received = LastReceivedOf(state);
-        var unsteady = FindUnsteady(state, received);
-        if (AlertMessage.Compose(state, received, options, unsteady: unsteady)?.WithoutHeld() is not { } waiting)
+        var news = NewsOf(state);
+        if (news.FindUrgent().Length == 0)
         {
             _newsSince = null;
 
             // There is nothing to send. A record without a message makes a new address known to the state. It also
             // clears the last failure of the address, whose message is no longer needed.
-            if (received is null || AlertTurns.LastFailure(to.Hash, state) is not null)
-                await RecordAsync(RecordOf(received ?? state.News));
+            if (news.Received is null || failure is not null)
+                await RecordAsync(RecordOf(news.Received ?? news.UpTo));
             else
-                await SkipAsync(state.News, unsteady, received.Value);
+                await SkipAsync(news);
             return;
         }
 
-        if (MustWait(state, waiting, received))
+        if (MustWait(news, state, failure))
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
         if (!await replica.ReadBarrierAsync(stopping) || SenderOf(to.Hash, tasks) != self)
             return;
-        state = ReadState();
-        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        received = LastReceivedOf(state);
-        unsteady = FindUnsteady(state, received);
-        var message = AlertMessage.Compose(state, received, options, tasks, nowMs, to.Tasks, unsteady);
-        if (message?.WithoutHeld() is not null)
-            await DeliverAsync(message, received, stopping);
+        news = NewsOf(tasks.Alerts);
+        if (news.FindUrgent().Length > 0)
+            await DeliverAsync(new AlertMessage(news, options, tasks, NowMs, to.Tasks), stopping);
     }
 
-    private List<UnsteadyNews> FindUnsteady(AlertState state, long? received) =>
-        IsForPeople ? _unsteady.Review(state, received) : [];
-
-    private void StopBeingSender()
+    private AlertNews NewsOf(AlertState state)
     {
-        _isSender = false;
-        _newsSince = null;
-
-        // Another node has delivered, so earlier failures must not delay the next message.
-        if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
-        {
-            _waitsSince = null;
-            _wait = TimeSpan.Zero;
-        }
+        var incidents = IncidentsOf(state);
+        var received = state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
+        return AlertNews.Of(incidents, received, state.News, IsForPeople ? _unsteady.Review(incidents, received) : []);
     }
 
     /// <summary>
     /// Whether it is too early for this message. For example, one task fails at second 0 and another at second 4. The
     /// message waits until second 10, and names both.
     /// </summary>
-    private bool MustWait(AlertState state, AlertMessage message, long? received)
+    private bool MustWait(AlertNews news, AlertState state, AlertRoute? failure)
     {
         _newsSince ??= time.GetTimestamp();
-        var pause = AlertTurns.LastFailure(to.Hash, state) is { } failure
-            ? TimeSpan.FromMilliseconds(failure.WaitMs)
-            : Together;
-        var isPauseOver =
-            time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, message, received ?? 0) > pause;
-        if (!isPauseOver || IsBackingOff())
+        var pause = failure is null ? Together : TimeSpan.FromMilliseconds(failure.WaitMs);
+        var isPauseOver = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(news, state) > pause;
+        var isBackingOff = _backOff is var (since, wait) && time.GetElapsedTime(since) < wait;
+        if (!isPauseOver || isBackingOff)
             return true;
-        if (IsFeishuBusy() || IsRobotBusy())
-            return true;
-        return IsForPeople && (_families.Delays(message) || _families.Gathers(message));
+        return IsForPeople && (IsFeishuBusy() || IsRobotBusy() || _families.Delays(news));
     }
 
     /// <summary>
-    /// Returns the state with the incidents for this address. With a prefix, these are those of its tasks, its
-    /// shares, and the fact that the table is full, because its tasks can then fail without being named. A share is the
-    /// part of a problem that concerns one team, and is stored for one address.
+    /// The incidents for this address. With a prefix, these are those of its tasks, its shares, and the fact that the
+    /// table is full, because its tasks can then fail without being named. A share is the part of a problem that
+    /// concerns one team, and is stored for one address.
     /// </summary>
-    private AlertState ReadState()
+    private Incident[] IncidentsOf(AlertState state)
     {
-        var state = tasks.Alerts;
         var team = to.Tasks;
         var incidents = state.Incidents.Select(incident => incident.Kind switch
         {
@@ -184,26 +172,19 @@ internal sealed class Notifier(
             },
             _ => incident.ForTeams(),
         });
-        return new AlertState
-        {
-            News = state.News,
-            Incidents = { incidents.OfType<Incident>() },
-            Addresses = { state.Addresses },
-            Messages = { state.Messages },
-            Routes = { state.Routes },
-        };
+        return [.. incidents.OfType<Incident>()];
     }
 
     /// <summary>
     /// Records events as received that are not for this address, so that the state can forget them. It stops before the
     /// first event that is only held.
     /// </summary>
-    private async Task SkipAsync(long lastNews, List<UnsteadyNews> held, long received)
+    private async Task SkipAsync(AlertNews held)
     {
-        var news = held.Select(static one => one.Incident.LastNews() - 1).Append(lastNews).Min();
-        if (news <= received)
+        var last = held.Incidents.Select(static incident => incident.LastNews() - 1).Append(held.UpTo).Min();
+        if (last <= held.Received)
             return;
-        _toSkip ??= (news, time.GetTimestamp());
+        _toSkip ??= (last, time.GetTimestamp());
         var (upTo, since) = _toSkip.Value;
         if (time.GetElapsedTime(since) < SkipsAfter)
             return;
@@ -217,20 +198,20 @@ internal sealed class Notifier(
     /// events get a message of their own. If the address refuses these too, it is broken, and nothing is given up.
     /// </summary>
     private async Task<(AlertMessage Sent, CallbackAnswer Answer)> OfferAsync(
-        AlertMessage message, long? received, CancellationToken stopping)
+        AlertMessage message, CancellationToken stopping)
     {
         var answer = await send(message, IdOf(message), stopping);
         if (!IsRefusal(answer))
             return (message, answer);
-        if (_refused is not { } first || first.Received != received)
+        if (_refused is not { } first || first.News.Received != message.News.Received)
         {
-            _refused = (received, message);
+            _refused = message;
             return (message, answer);
         }
 
-        foreach (var (index, form) in first.Message.ShorterForms().Index())
+        foreach (var (index, form) in first.ShorterForms().Index())
         {
-            var next = await send(form, $"{IdOf(first.Message)}-short{index + 1}", stopping);
+            var next = await send(form, $"{IdOf(first)}-short{index + 1}", stopping);
             if (next.IsOk)
                 logger.AlertShortened(to.ToString(), answer.Error);
             if (!IsRefusal(next))
@@ -246,8 +227,8 @@ internal sealed class Notifier(
     /// </summary>
     private static string IdOf(AlertMessage message)
     {
-        var id = $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}";
-        var settled = message.Unsteady.FirstOrDefault(static news => news.Trend != Trend.ComesAndGoes);
+        var id = $"alert-{message.Incidents[0].BeganMs}-{message.News.UpTo}";
+        var settled = message.News.Unsteady.Values.FirstOrDefault(static news => news.Trend != Trend.ComesAndGoes);
         return settled is null ? id : $"{id}-{settled.Incident.Subject}";
     }
 
@@ -261,25 +242,24 @@ internal sealed class Notifier(
         _ => false,
     };
 
-    private async Task DeliverAsync(AlertMessage news, long? received, CancellationToken stopping)
+    private async Task DeliverAsync(AlertMessage whole, CancellationToken stopping)
     {
-        var (message, answer) = await OfferAsync(news, received, stopping);
+        var (message, answer) = await OfferAsync(whole, stopping);
         if (answer.IsCutOff)
             return;
-        var record = RecordOf(answer.IsOk ? message.UpTo : 0);
-        record.SentMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var record = RecordOf(answer.IsOk ? message.News.UpTo : 0);
+        record.SentMs = NowMs;
         record.Title = message.Summary;
         record.Error = answer.Error;
         if (answer.IsOk)
         {
             _newsSince = null;
-            _waitsSince = null;
+            _backOff = null;
             _refused = null;
-            _wait = TimeSpan.Zero;
             if (IsForPeople)
             {
-                _families.NoteSent(message);
-                _unsteady.NoteSent(message);
+                _families.NoteSent(message.News);
+                _unsteady.NoteSent(message.News);
             }
         }
         else
@@ -295,20 +275,18 @@ internal sealed class Notifier(
     private void BackOff(CallbackAnswer answer, RecordAlert record)
     {
         var asked = TimeSpan.FromMilliseconds(Math.Min(answer.RetryAfterMs, LongestWait.TotalMilliseconds));
-        var isFirstFailure = _wait == TimeSpan.Zero;
-        var nodesTakeTurns = record.NodeId != 0;
 
         // A first failure without a response may be due to this node's network, so the next node tries at once. After
         // any other failure all nodes wait, to stay within the rate limit of the address.
-        var nextNodeTriesAtOnce = isFirstFailure && answer.HttpStatus == 0;
-        if (nodesTakeTurns && !nextNodeTriesAtOnce)
+        var nextNodeTriesAtOnce = _backOff is null && answer.HttpStatus == 0;
+        if (!nextNodeTriesAtOnce)
             record.WaitMs = (long)Math.Max(asked.TotalMilliseconds, Together.TotalMilliseconds);
 
-        _waitsSince = time.GetTimestamp();
-        _newsSince = _waitsSince;
-        var doubled = isFirstFailure ? Together : _wait * 2;
-        _wait = TimeSpan.FromTicks(Math.Min(Math.Max(doubled.Ticks, asked.Ticks), LongestWait.Ticks));
-        logger.AlertFailed(to.ToString(), answer.Error, _wait.TotalSeconds);
+        var doubled = _backOff?.Wait * 2 ?? Together;
+        var wait = TimeSpan.FromTicks(Math.Clamp(doubled.Ticks, asked.Ticks, LongestWait.Ticks));
+        _newsSince = time.GetTimestamp();
+        _backOff = (_newsSince.Value, wait);
+        logger.AlertFailed(to.ToString(), answer.Error, wait.TotalSeconds);
     }
 
     /// <summary>
@@ -316,15 +294,13 @@ internal sealed class Notifier(
     /// nodes were the sender, so restarts do not postpone a message. It is too short if this node's clock is behind, so
     /// <see cref="MustWait"/> has a timer of its own too.
     /// </summary>
-    private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long received)
+    private TimeSpan WaitedByLog(AlertNews news, AlertState state)
     {
-        var eventMs = message.Incidents.Min(incident =>
-            incident.Opened > received ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
+        var eventMs = news.FindUrgent().Min(incident =>
+            news.IsNew(incident) ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == to.Hash)?.SentMs ?? 0;
-        return TimeSpan.FromMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs));
+        return TimeSpan.FromMilliseconds(NowMs - Math.Max(eventMs, sentMs));
     }
-
-    private bool IsBackingOff() => _waitsSince is { } since && time.GetElapsedTime(since) < _wait;
 
     /// <summary>
     /// Feishu is overloaded right after each full and half hour, when many cron jobs run, and asks senders to avoid
@@ -348,12 +324,8 @@ internal sealed class Notifier(
         ulong[] sharing =
             [.. options.To.Where(other => other.Url == to.Url).Select(static other => other.Hash).Order()];
         var period = time.GetUtcNow().ToUnixTimeSeconds() / (long)Together.TotalSeconds;
-        return IsForPeople && sharing.Length > 1 && sharing[period % sharing.Length] != to.Hash;
+        return sharing.Length > 1 && sharing[period % sharing.Length] != to.Hash;
     }
-
-    /// <summary>The last event that this address has received. Null if the state does not know the address.</summary>
-    private long? LastReceivedOf(AlertState state) =>
-        state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
 
     /// <param name="received">The last event that the address has now received. 0 adds nothing to what it has.</param>
     private RecordAlert RecordOf(long received) =>

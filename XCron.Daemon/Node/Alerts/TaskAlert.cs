@@ -41,11 +41,10 @@ internal sealed class TaskAlert
         _zone = reports.ZoneOf(task);
         Blocker = Backlog.Of(task, tasks, nowMs) is { } backlog ? reports.Of(backlog, task) : null;
 
-        var failed = IsOver || IsOutstanding ? null : FindFailed(_account, incident);
         if (IsOutstanding)
             Own = reports.OfOutstanding(_account) ?? AsStored();
         else
-            Own = failed is null ? AsStored() : reports.Of(task, failed);
+            Own = !IsOver && FindFailed(_account, incident) is { } failed ? reports.Of(task, failed) : AsStored();
     }
 
     /// <summary>The task's failed run, or its oldest outstanding one.</summary>
@@ -65,8 +64,8 @@ internal sealed class TaskAlert
         }
     }
 
-    /// <summary>What to type first, or empty.</summary>
-    public string Command => Run?.Next?.Command ?? "";
+    /// <summary>The title of the task. Empty if it has none, or if the task is gone.</summary>
+    public string Title => _account?.Task.Definition.Title ?? "";
 
     /// <summary>Whether the task is in order, and its chain has no outstanding run left.</summary>
     public bool HasCaughtUp => _account is { Task: { Ordering.WaitsForEarlierTimes: true } task } && Blocker is null
@@ -83,8 +82,22 @@ internal sealed class TaskAlert
 
     private bool IsOver => AlertMessage.IsOver(_incident);
 
-    private Wording Label =>
-        AlertMessages.Task(_incident.Name, _incident.Subject, _account?.Task.Definition.Title ?? "");
+    private Wording Label => AlertMessages.Task(_incident.Name, _incident.Subject, Title);
+
+    private TaskNews End => IsOutstanding
+        ? HasCaughtUp ? TaskNews.CaughtUp : TaskNews.NothingOutstanding
+        : _incident.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered;
+
+    /// <summary>What a summary says. A failure that has come and gone since the last message is named twice.</summary>
+    public IEnumerable<TaskNews> Summarize(bool isNew)
+    {
+        if (isNew && !IsOutstanding)
+            yield return Own.Cause == RunCauses.Retrying ? TaskNews.Retrying : TaskNews.Failed;
+        else if (!IsOver)
+            yield return IsOutstanding ? TaskNews.Outstanding : TaskNews.StillFailing;
+        if (IsOver)
+            yield return End;
+    }
 
     /// <param name="isNew">Whether the address has not heard of the incident yet.</param>
     /// <param name="waiters">The tasks in this message that wait for the same run.</param>
@@ -142,18 +155,13 @@ internal sealed class TaskAlert
     private Message OfEnd(bool isNew)
     {
         var time = InWords.TimeInZone(_incident.ScheduledMs, _zone);
+        var title = AlertMessages.Of(End, [Label]);
         if (IsOutstanding)
-        {
-            var news = HasCaughtUp ? TaskNews.CaughtUp : TaskNews.NothingOutstanding;
-            return new(AlertMessages.Of(news, [Label]), isNew ? AlertMessages.WasOutstanding(time) : Wording.None);
-        }
+            return new(title, isNew ? AlertMessages.WasOutstanding(time) : Wording.None);
 
         var rest = DescribeUnresolved();
         if (_incident.Dismissed)
-        {
-            var dismissed = Wording.Sentences(AlertMessages.WasDismissed(time), rest);
-            return new(AlertMessages.Of(TaskNews.Dismissed, [Label]), dismissed);
-        }
+            return new(title, Wording.Sentences(AlertMessages.WasDismissed(time), rest));
 
         // The task has failed and recovered between two messages, so this one tells both.
         if (isNew)
@@ -164,7 +172,7 @@ internal sealed class TaskAlert
         }
 
         var failed = AlertMessages.FailedSince(_incident.Count, InWords.TimeInZone(_incident.BeganMs, _zone));
-        return new(AlertMessages.Of(TaskNews.Recovered, [Label]), Wording.Sentences(failed, rest));
+        return new(title, Wording.Sentences(failed, rest));
     }
 
     /// <summary>

@@ -48,15 +48,15 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Returns the news of unsteady tasks that the address has not received, at most one for a task.</summary>
-    /// <param name="state">With the incidents for this address.</param>
+    /// <param name="all">The incidents for this address.</param>
     /// <param name="received">The last event that the address has received. Null for a new address.</param>
-    public List<UnsteadyNews> Review(AlertState state, long? received)
+    public List<UnsteadyNews> Review(Incident[] all, long? received)
     {
         if (received is null)
             return [];
 
         DropSparePatterns();
-        var incidents = state.Incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing)
+        var incidents = all.Where(static incident => incident.Kind == IncidentKind.TaskFailing)
             .ToDictionary(static incident => new TaskId((long)incident.Subject));
         var changed = incidents.Where(one => one.Value.LastNews() > received && !one.Value.Final);
         List<UnsteadyNews> news = [];
@@ -72,9 +72,9 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         return holdsTooMany ? news.ConvertAll(static one => one with { IsHeld = false }) : news;
     }
 
-    public void NoteSent(AlertMessage message)
+    public void NoteSent(AlertNews sent)
     {
-        foreach (var news in message.Unsteady)
+        foreach (var news in sent.Unsteady.Values)
         {
             var id = new TaskId((long)news.Incident.Subject);
             if (news.Trend == Trend.ComesAndGoes)

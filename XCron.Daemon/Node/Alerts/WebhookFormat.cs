@@ -14,6 +14,7 @@ internal static class WebhookFormat
 
     public static void Write(Utf8JsonWriter json, AlertMessage message, DateTimeOffset now)
     {
+        json.WriteStartObject();
         json.WriteString("title"u8, message.Title);
         json.WriteString("time"u8, CallbackRequest.UnixSeconds(now.ToUnixTimeMilliseconds()));
         json.WriteStartArray("incidents"u8);
@@ -21,6 +22,7 @@ internal static class WebhookFormat
             WriteIncident(json, incident, message);
         json.WriteEndArray();
         json.WriteNumber("more"u8, message.Count - Math.Min(message.Incidents.Count, MaxIncidents));
+        json.WriteEndObject();
     }
 
     private static void WriteIncident(Utf8JsonWriter json, Incident incident, AlertMessage message)
@@ -37,9 +39,9 @@ internal static class WebhookFormat
         if (AlertMessage.IsOver(incident))
             json.WriteString("until"u8, CallbackRequest.UnixSeconds(incident.EndedMs));
         json.WriteString("name"u8, found.Name ?? "");
-        if (message.TaskTitleOf(incident) is not "" and var title)
-            json.WriteString("title"u8, title);
         var details = message.DetailsOf(incident);
+        if (details is { Title: not "" })
+            json.WriteString("title"u8, details.Title);
         json.WriteString("detail"u8, details?.Detail ?? found.Detail ?? "");
         var words = message.MessageOf(incident);
         json.WriteString("message"u8, words.In(message.Language));

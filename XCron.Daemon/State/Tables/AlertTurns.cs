@@ -86,10 +86,6 @@ internal static class AlertTurns
     /// </summary>
     private static string ErrorOf(ulong address, AlertState state, Ownership owners)
     {
-        // Before the cluster version 0.5, there are no routes, and only one node tries.
-        if (state.Routes.All(route => route.Address != address))
-            return state.Messages.LastOrDefault(sent => sent.Address == address)?.Error ?? "";
-
         var usable = Usable(address, state, owners);
         if (usable.Length > 0)
             return usable.All(static route => route.Error.Length > 0) ? usable[^1].Error : "";
