@@ -137,7 +137,8 @@ internal sealed class AcceptedFormsTests
     {
         var answer = await NewHost().PostAsync("/xcron/updateTask", $$"""{"name":"7","{{field}}":null}""");
 
-        Assert.That(answer.Message, Does.StartWith($"{field} is null").And.Contain("leave out"));
+        Assert.That((answer.Code, answer.Field), Is.EqualTo((1000, field)));
+        Assert.That(answer.Message, Does.Contain("leave out"));
     }
 
     [Test]

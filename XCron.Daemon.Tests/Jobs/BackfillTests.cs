@@ -68,7 +68,7 @@ internal sealed class BackfillTests : IDisposable
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(plain.Message, Does.Contain("from after the task began"));
-        Assert.That(unplanned.Message, Does.StartWith("plan is missing"));
+        Assert.That((unplanned.Code, unplanned.Field), Is.EqualTo((1000, "plan")));
         Assert.That(Sent, Is.EqualTo("job 60, second 60, third 60, job 60, second 60, third 60"));
         Assert.That(_world.Calls.Select(static call => call.RunId), Is.Unique);
     }

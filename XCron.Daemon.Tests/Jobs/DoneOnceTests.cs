@@ -246,7 +246,7 @@ internal sealed class DoneOnceTests : IDisposable
         var created = await _world.PostAsync("createTask", JobWorld.TaskOf("other", "0 4 * * *", Watched + From));
 
         Assert.That(both.Text, Does.Contain("both names have a task"));
-        Assert.That(created.Message, Does.Contain("only apply takes it"));
+        Assert.That((created.Code, created.Field), Is.EqualTo((1000, "renamed_from")));
     }
 
     [Test]
@@ -333,7 +333,7 @@ internal sealed class DoneOnceTests : IDisposable
 
         var answer = await _world.PostAsync("updateTask", """{"name": "job", "rewind": true}""");
 
-        Assert.That(answer.Message, Does.Contain("correct the clock"));
+        Assert.That((answer.Code, answer.Field), Is.EqualTo((1040, "rewind")));
         Assert.That(string.Concat(await _world.FindingsAsync()), Does.Not.Contain("--rewind"));
     }
 

@@ -143,7 +143,7 @@ internal sealed class PauseStatusTests
     {
         var answer = await _world.PostAsync("changeTasks", """{"action": "resume", "pause_time": "noon"}""");
 
-        Assert.That(answer.Message, Does.Contain("pause_time"));
+        Assert.That((answer.Code, answer.Field), Is.EqualTo((1000, "pause_time")));
     }
 
     private static string Text(JsonElement json, params string[] path) =>

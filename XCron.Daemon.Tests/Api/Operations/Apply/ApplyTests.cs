@@ -222,7 +222,8 @@ internal sealed class ApplyTests
             "task 5 lost format", "task 6 x format", "task 8 queued queue", "task 9 once type", "task 10 zone timezone",
             "task 11  name", "task 12",
         }));
-        Assert.That(answer.Message, Does.StartWith("calendar cn: off is").And.EndWith("14 more"));
+        Assert.That(answer.Field, Is.EqualTo("calendars[0].off"));
+        Assert.That(answer.Message, Does.EndWith("14 more"));
         Assert.That(_world.LogLength, Is.EqualTo(entries));
     }
 

@@ -36,7 +36,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
                 Range = (1, MaxCount),
             },
             Field.OfTime(After, "Shows the runs after this time. By default now."),
-            new(TaskFields.Calendar.Name, FieldType.Text, TaskFields.Calendar.Expected),
+            new(TaskFields.Calendar.Name, FieldType.Text, TaskFields.Calendar.Expected) { Holds = TextKind.Name },
             new(TaskFields.DayOff.Name, FieldType.Text, TaskFields.DayOff.Expected)
             {
                 Choices = TaskFields.DayOff.Describe(FieldUse.Create).Choices,
