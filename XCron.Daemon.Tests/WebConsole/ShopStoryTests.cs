@@ -157,7 +157,7 @@ internal sealed partial class ShopStoryTests
         await Expect(Find(".group", "order/").Locator("button")).ToHaveTextAsync(["Retry all", "Dismiss all"]);
 
         await _tab.ClickAsync("Alerts");
-        await Expect(Find(".lines .name", "order/")).ToHaveTextAsync([Orders]);
+        await Expect(Find("#problems h2", "order/")).ToContainTextAsync($"60 tasks of {Orders} failed");
     }
 
     [TestCase("/", "#problems")]
