@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.State.Tables;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Manual;
 using XCron.Proto.Tasks;
@@ -153,9 +153,9 @@ internal sealed partial class DocumentsTests
     [TestCase("docs/zh/operate/problems.md")]
     public void Every_problem_and_every_rule_has_its_entry(string document)
     {
-        var kinds = typeof(FindingKinds).GetFields().Select(static field => (string)field.GetRawConstantValue()!)
+        var kinds = ProblemKinds.All.Keys
             .Concat(Enum.GetValues<IncidentKind>().Except([IncidentKind.Unspecified, IncidentKind.Finding])
-                .Select(IncidentNames.Of));
+                .Select(static kind => new Incident { Kind = kind }.ToFinding().Kind));
         var rules = AlertRule().Matches(Read("deploy/monitoring/alerts.yaml"))
             .Select(static match => $"`{match.Groups["name"].Value}`").ToArray();
 

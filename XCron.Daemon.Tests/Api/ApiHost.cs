@@ -12,6 +12,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Problems;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Rules;
@@ -39,6 +40,15 @@ internal sealed class ApiHost
         ITaskReader tasks = state is null ? Tasks : state;
         var runs = new RecentRuns(tasks);
         state?.Observe(runs);
+        var settings = new ApiSettings
+        {
+            RefuseTarget = static target => target.Host == "169.254.169.254" ? "169.254.0.0/16 is denied" : null,
+            DefaultTimezone = "Asia/Shanghai",
+            Version = "0.2.0",
+            CompletedRetention = TimeSpan.FromHours(24),
+            MaxRequestBytes = maxRequestBytes,
+            RequestTimeout = TimeSpan.Zero,
+        };
         Parts = new ApiParts
         {
             State = new StateAccess
@@ -53,15 +63,7 @@ internal sealed class ApiHost
                     return Task.CompletedTask;
                 },
             },
-            Settings = new ApiSettings
-            {
-                RefuseTarget = static target => target.Host == "169.254.169.254" ? "169.254.0.0/16 is denied" : null,
-                DefaultTimezone = "Asia/Shanghai",
-                Version = "0.2.0",
-                CompletedRetention = TimeSpan.FromHours(24),
-                MaxRequestBytes = maxRequestBytes,
-                RequestTimeout = TimeSpan.Zero,
-            },
+            Settings = settings,
             Budget = new MemoryBudget
             {
                 RefuseGrowth = more => NoMemory ?? (tasks.TaskBytes + more < MaxTaskBytes ? null : Full),
@@ -70,6 +72,18 @@ internal sealed class ApiHost
             },
             Runs = runs,
             Cluster = Cluster,
+            Problems = new ProblemScope
+            {
+                Tasks = tasks,
+                Runs = runs,
+                Time = Time,
+                Zone = settings.DefaultZone,
+                Slots = settings.Slots,
+                FailedRetention = settings.FailedRetention,
+                LateAfter = settings.ReadLateAfter,
+                MemoryLimitBytes = () => MaxTaskBytes,
+                NameOfAddress = hash => _alertTargets.Find(target => target.Hash == hash)?.Name,
+            },
             ChangeMembers = static (_, _, _) => Task.FromResult<MemberOutcome>(new MemberOutcome.Done()),
             Sender = new TestSender
             {

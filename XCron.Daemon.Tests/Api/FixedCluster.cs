@@ -1,4 +1,5 @@
 using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Raft;
 

@@ -48,12 +48,11 @@ internal sealed class StatusCommandTests : CommandFixture
     [TestCase("calendar_ending", "Calendar cn has dates only through 2030-12-31")]
     [TestCase("of_a_later_version", "of_a_later_version: cn 2030-12-31")]
     [TestCase("member_gone", "Node cn is down")]
-    [TestCase("task_failing", "cn failed")]
-    public void Every_incident_is_a_problem(string kind, string title)
+    public void Every_kind_has_a_title(string kind, string title)
     {
         var incident = new Finding { Kind = kind, Name = "cn", Since = new Moment(1), Detail = "2030-12-31" };
 
-        var message = FindingMessages.Of(Findings.Join([], [incident], []).Single(), Zone.Utc);
+        var message = FindingMessages.Of(incident, Zone.Utc);
 
         Assert.That(message.Title.English, Is.EqualTo(title));
     }

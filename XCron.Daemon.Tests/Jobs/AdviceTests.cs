@@ -31,12 +31,12 @@ internal sealed class AdviceTests : IDisposable
 
         await _world.PassAsync(200);
 
-        var problem = (await ProblemsAsync()).Single(static one => one.Kind == FindingKinds.TasksFailing);
+        var problem = (await ProblemsAsync()).Single(static one => one.Kind == "tasks_failing");
         Assert.That(problem.Next?.Command, Is.EqualTo(command));
     }
 
-    [TestCase(Watched, FindingKinds.TasksFailing, "job failed")]
-    [TestCase(InOrder, FindingKinds.TimesWaiting, "job is retrying")]
+    [TestCase(Watched, "tasks_failing", "job failed")]
+    [TestCase(InOrder, "times_waiting", "job is retrying")]
     public async Task One_failure_is_one_problem_and_one_line_of_an_alert(string options, string kind, string title)
     {
         await _world.CreateAsync("job", Every10, options);
@@ -78,7 +78,7 @@ internal sealed class AdviceTests : IDisposable
 
         await _world.DoAsync("resumeTask", """{"name": "night"}""");
         var problem = (await ProblemsAsync()).Single();
-        Assert.That(problem.Kind, Is.EqualTo(FindingKinds.RestoreUnfinished));
+        Assert.That(problem.Kind, Is.EqualTo("restore_unfinished"));
         Assert.That(problem.Tasks!.Select(static task => task.Name), Is.EqualTo(["month", "order"]));
         Assert.That(problem.Next!.Command, Is.EqualTo("xcron resume --paused-by restore --type periodic"));
 
@@ -173,6 +173,6 @@ internal sealed class AdviceTests : IDisposable
     private async Task<Finding[]> ProblemsAsync() =>
     [
         .. (await _world.GetAsync("status")).Deserialize(ResponseJson.TypeOf<StatusResponse>())!.Problems
-            .Where(static found => found.Kind is not (FindingKinds.ClockWrong or FindingKinds.NodeDown)),
+            .Where(static found => found.Kind is not ("clock_wrong" or "node_down")),
     ];
 }

@@ -56,6 +56,11 @@ internal sealed class JobWorld : IDisposable
                 Time = Clock,
             },
             Runs = _runs,
+            Problems = parts.Problems with
+            {
+                Tasks = _replica.Tasks, Runs = _runs, Time = Clock, Zone = parts.Settings.DefaultZone,
+                FailedRetention = parts.Settings.FailedRetention, LateAfter = parts.Settings.ReadLateAfter,
+            },
             Observers = parts.Observers with
             {
                 NoteOutage = () => _node!.Timing.Outage.EndsNow(),

@@ -1,8 +1,7 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Api.Operations.Status;
-using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Problems;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Runs;
@@ -49,7 +48,7 @@ internal sealed class UnresolvedTimesTests : IDisposable
         await RunAsync(day: 1, failing: "job");
 
         Assert.That(await ProblemsAsync(), Is.EqualTo("tasks_failing job 1 x1, runs_unresolved job 0 x1"));
-        Assert.That(AlertsOf("").Select(static found => found.CausedBy), Is.EqualTo(["tasks_failing"]));
+        Assert.That(AlertsOf("").Select(static found => found.Severity.Alert), Is.EqualTo([AlertNeed.Keep]));
     }
 
     [Test]
@@ -324,7 +323,7 @@ internal sealed class UnresolvedTimesTests : IDisposable
         var findings = await _world.FindingsAsync();
         Assert.That(findings, Has.Length.EqualTo(21));
         Assert.That(findings[^1].GetProperty("message").GetString(), Does.StartWith("10 further runs are unresolved"));
-        Assert.That(AlertsOf("").Count(static found => found.OnlyKeepsAlertOpen), Is.EqualTo(5));
+        Assert.That(AlertsOf("").Count(static found => found.Severity == Severity.Suspended), Is.EqualTo(5));
     }
 
     private static JobWorld NewWorld(ClusterVersion version = ClusterVersions.Newest) =>
@@ -369,11 +368,8 @@ internal sealed class UnresolvedTimesTests : IDisposable
 
     private IEnumerable<Finding> AlertsOf(string prefix)
     {
-        var parts = _world.Parts;
-        var (state, runs) = NamePrefix.TryParse(prefix, out var team)
-            ? TeamAccess.Limit(parts.State, parts.Runs, team)
-            : (parts.State, parts.Runs);
-        return new StatusOperation(state, parts.Settings, runs, parts.Cluster, parts.Sender).FindForAlerts()
-            .Where(static found => found.Kind == FindingKinds.RunsUnresolved);
+        var scope = NamePrefix.TryParse(prefix, out var team) ? _world.Parts.Problems.For(team) : _world.Parts.Problems;
+        return new Finders(scope).FindOfState()
+            .Where(static found => found is { Kind: "runs_unresolved", Severity.Alert: not AlertNeed.None });
     }
 }

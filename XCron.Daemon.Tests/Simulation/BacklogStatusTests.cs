@@ -1,4 +1,5 @@
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Problems;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -48,7 +49,8 @@ internal sealed class BacklogStatusTests
         Assert.That($"{notice.GetProperty("detail")}", Is.EqualTo(isRate ? "max_per_second" : "max_concurrent"));
         Assert.That(notice.GetProperty("count").GetInt32(), Is.InRange(77, 82));
         Assert.That(ends.Select(end => double.Parse($"{end}", null) - (_dueMs / 1000)), Is.All.InRange(145, 158));
-        Assert.That(_cluster.Leader.Process!.Scheduler.Status.Backlogs.ReadOldestWaits(), Is.EqualTo([("prices", 71)]));
+        var backlogs = new BacklogFinder(_cluster.Leader.Process!.Scheduler.ApiParts.Problems);
+        Assert.That(backlogs.ReadOldestWaits(), Is.EqualTo([("prices", 71)]));
     }
 
     [Test]
@@ -350,7 +352,7 @@ internal sealed class BacklogStatusTests
     }
 
     private Finding[] Problems(string team = "") => _cluster.Followers[0].Process!.Scheduler
-        .StatusOf(NamePrefix.TryParse(team, out var prefix) ? prefix : null).FindProblems();
+        .FindProblems(NamePrefix.TryParse(team, out var prefix) ? prefix : null);
 
     private string Alerts(string team = "") => string.Join(
         ", ",

@@ -35,7 +35,7 @@ internal sealed class GreyFailureTests
         var creates = CreateFor(24_000, createEveryMs, Machines[0]);
 
         Assert.That(creates.Select(static create => create.Code).OfType<int>(), Is.Not.Empty.And.All.EqualTo(1050));
-        Assert.That(Machines.Select(one => KindsOf(StatusOf(one))), Has.All.Contains(FindingKinds.WritesFailing));
+        Assert.That(Machines.Select(one => KindsOf(StatusOf(one))), Has.All.Contains("writes_failing"));
         Assert.That(Machines.Select(CountProblemsOfTeam), Is.All.Positive);
 
         SetFlush(0);
@@ -53,7 +53,7 @@ internal sealed class GreyFailureTests
         SetFlush(3500);
         _cluster.Create("+1h", 2);
         _cluster.GoOn(40_000);
-        Assert.That(KindsOf(StatusOf(Machines[0])), Does.Contain(FindingKinds.WritesFailing));
+        Assert.That(KindsOf(StatusOf(Machines[0])), Does.Contain("writes_failing"));
 
         SetFlush(0);
         _cluster.GoOn(10_000);
@@ -95,8 +95,8 @@ internal sealed class GreyFailureTests
 
         var problems = StatusOf(last).Problems.ToArray();
 
-        Assert.That(problems[0].Kind, Is.EqualTo(FindingKinds.NoLeader));
-        Assert.That(problems.Single(IsOfWrites).CausedBy, Is.EqualTo(FindingKinds.NoLeader));
+        Assert.That(problems[0].Kind, Is.EqualTo("no_leader"));
+        Assert.That(problems.Single(IsOfWrites).CausedBy, Is.EqualTo("no_leader"));
     }
 
     [Test]
@@ -116,7 +116,7 @@ internal sealed class GreyFailureTests
             Watch(6);
         }
 
-        Assert.That(seen, Does.Contain(FindingKinds.NodeDown).And.Not.Contain(FindingKinds.WritesFailing));
+        Assert.That(seen, Does.Contain("node_down").And.Not.Contain("writes_failing"));
         Assert.That(Told, Is.Empty);
 
         void Watch(int seconds)
@@ -143,7 +143,7 @@ internal sealed class GreyFailureTests
         SetFlush(0);
         _cluster.GoOn(100_000);
 
-        var outage = StatusOf(Machines[0]).Notices.Single(static found => found.Kind == FindingKinds.Outage);
+        var outage = StatusOf(Machines[0]).Notices.Single(static found => found.Kind == "outage");
         using var _ = Assert.EnterMultipleScope();
         Assert.That(Told, Is.EqualTo(["+writes_failing", "+outage", "-writes_failing"]));
         Assert.That(outage.Message, Does.Contain("Most writes failed"));
@@ -168,7 +168,7 @@ internal sealed class GreyFailureTests
             _hook.Begin();
         _cluster.GoOn(60_000);
 
-        var outage = StatusOf(Machines[0]).Notices.Single(static found => found.Kind == FindingKinds.Outage);
+        var outage = StatusOf(Machines[0]).Notices.Single(static found => found.Kind == "outage");
         using var _ = Assert.EnterMultipleScope();
         Assert.That(Told.Count(static told => told == "+outage"), Is.EqualTo(1));
         Assert.That(outage.Message, Does.Contain("No node could send"));
@@ -272,7 +272,7 @@ internal sealed class GreyFailureTests
         var cause = StatusOf(_cluster.Leader).Problems.Single(static found => found.CausedBy is null);
         using var _ = Assert.EnterMultipleScope();
         Assert.That(gone.Detail, Is.EqualTo(isReached ? Findings.NotDown : ""));
-        Assert.That(cause.Kind, Is.EqualTo(isReached ? FindingKinds.NodeNotReady : FindingKinds.NodeDown));
+        Assert.That(cause.Kind, Is.EqualTo(isReached ? "node_not_ready" : "node_down"));
     }
 
     [Test]
@@ -304,7 +304,7 @@ internal sealed class GreyFailureTests
         Assert.That(Machines.Select(one => ClusterOf(one).CanLose), Is.All.EqualTo(1));
     }
 
-    private static bool IsOfWrites(Finding found) => found.Kind == FindingKinds.WritesFailing;
+    private static bool IsOfWrites(Finding found) => found.Kind == "writes_failing";
 
     private static string[] KindsOf(StatusResponse status) => [.. status.Problems.Select(static found => found.Kind)];
 
@@ -315,7 +315,7 @@ internal sealed class GreyFailureTests
     private static int CountProblemsOfTeam(SimulatedMachine machine)
     {
         Assert.That(NamePrefix.TryParse("pay/", out var prefix));
-        return machine.Process!.Scheduler.StatusOf(prefix).CountProblems();
+        return machine.Process!.Scheduler.CountProblems(prefix);
     }
 
     private void Form(int nodes = 3, int seed = 1)

@@ -51,10 +51,10 @@ internal sealed class NeglectChecker(NeglectWorkload workload, AlertHook hook, l
         var (kind, name) = (TextOf(incident, "kind"), TextOf(incident, "name"));
         return found.Kind switch
         {
-            FindingKinds.TasksFailing => kind == "task_failing" && name == found.Tasks!.First().Name,
-            FindingKinds.TimesWaiting =>
+            "tasks_failing" => kind == "task_failing" && name == found.Tasks!.First().Name,
+            "times_waiting" =>
                 kind == found.Kind || TextOf(incident, "task_id") == found.WaitsFor!.TaskId,
-            FindingKinds.RunsExpired => kind == found.Kind && Family.Of(name, "") == Family.Of(found.Name!, ""),
+            "runs_expired" => kind == found.Kind && Family.Of(name, "") == Family.Of(found.Name!, ""),
             _ => kind == found.Kind && name == (found.Name ?? ""),
         };
     }

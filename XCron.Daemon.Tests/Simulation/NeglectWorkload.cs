@@ -96,7 +96,7 @@ internal sealed class NeglectWorkload(SimulationPlan plan, SimulationWorld world
         foreach (var team in node is null ? [] : Teams.Append(""))
         {
             var prefix = NamePrefix.TryParse(team, out var parsed) ? parsed : null;
-            Samples.Add((world.History.NowMs, team, node!.StatusOf(prefix).FindProblems()));
+            Samples.Add((world.History.NowMs, team, node!.FindProblems(prefix)));
         }
     }
 }

@@ -244,8 +244,8 @@ internal sealed class NodeAlertTests
 
     private string?[] LatenessInStatus() =>
     [
-        .. from found in _cluster.Leader.Process!.Scheduler.Status.FindProblems()
-           where found.Kind == FindingKinds.RunsLate
+        .. from found in _cluster.Leader.Process!.Scheduler.FindProblems()
+           where found.Kind == "runs_late"
            select found.Detail,
     ];
 

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Schedules;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -25,13 +26,19 @@ internal sealed class PromiseTests
         cluster.GoOn(70_000);
 
         var status = StatusOf(cluster);
-        var outage = status.Notices.Single(static notice => notice.Kind == FindingKinds.Outage);
+        var outage = status.Notices.Single(static notice => notice.Kind == "outage");
         using var _ = Assert.EnterMultipleScope();
         Assert.That(status.Ok, Is.True);
         Assert.That(outage.Count, Is.EqualTo(18));
         Assert.That(outage.Since!.Value.UnixMs, Is.InRange(offMs - 5000, offMs + (nodes == 1 ? 600_000 : 0)));
         Assert.That(outage.Until!.Value.UnixMs, Is.EqualTo(offMs + (3 * HourMs)).Within(15_000));
-        Assert.That(KindsTold(hook), Is.EqualTo([FindingKinds.Outage]));
+        Assert.That(KindsTold(hook), Is.EqualTo(["outage"]));
+        var told = hook.Messages.Single().Body.GetProperty("incidents")[0];
+        Assert.That($"{told.GetProperty("since")}", Is.EqualTo(UnixTime.Format(outage.Since.Value.UnixMs)));
+        Assert.That($"{told.GetProperty("until")}", Is.EqualTo(UnixTime.Format(outage.Until.Value.UnixMs)));
+        var listed = cluster.Ask("listAlerts?", 0, "");
+        cluster.GoOn(2000);
+        Assert.That(listed.Data.GetProperty("incidents").GetArrayLength(), Is.Zero, "it is not open");
     }
 
     [Test]
@@ -66,9 +73,9 @@ internal sealed class PromiseTests
         cluster.GoOn(200_000);
 
         var problem = StatusOf(cluster).Problems.Single();
-        Assert.That(problem.Kind, Is.EqualTo(FindingKinds.AheadOfClock));
+        Assert.That(problem.Kind, Is.EqualTo("ahead_of_clock"));
         Assert.That(problem.Next!.Command, Does.Match("^xcron update \\S+ --rewind$"));
-        Assert.That(KindsTold(hook), Does.Contain(FindingKinds.AheadOfClock));
+        Assert.That(KindsTold(hook), Does.Contain("ahead_of_clock"));
 
         var (calls, rewoundMs) = (cluster.History.Calls.Count, cluster.NowMs);
         var rewind = cluster.Ask("updateTask", 0, $$"""{"task_id":"{{task.TaskId}}","rewind":true}""");
@@ -82,7 +89,7 @@ internal sealed class PromiseTests
         Assert.That(sent[follower.TaskId], Is.EqualTo(sent[task.TaskId]));
         Assert.That(StatusOf(cluster).Problems, Is.Empty);
         Assert.That(machine.Process!.State.Alerts.Incidents.Where(static one => one.Closed == 0)
-            .Select(static one => one.ToFinding().Kind), Has.None.EqualTo(FindingKinds.AheadOfClock));
+            .Select(static one => one.ToFinding().Kind), Has.None.EqualTo("ahead_of_clock"));
     }
 
     [Test]
@@ -97,7 +104,7 @@ internal sealed class PromiseTests
         foreach (var machine in cluster.World.Machines)
         {
             var cause = StatusOf(cluster, machine).Problems.Single(static found => found.CausedBy is null);
-            Assert.That((cause.Kind, cause.Name), Is.EqualTo((FindingKinds.ClockWrong, wrong.Address)));
+            Assert.That((cause.Kind, cause.Name), Is.EqualTo(("clock_wrong", wrong.Address)));
             Assert.That(
                 decimal.Parse(cause.Detail!, System.Globalization.CultureInfo.InvariantCulture),
                 Is.EqualTo(3600m).Within(2m));

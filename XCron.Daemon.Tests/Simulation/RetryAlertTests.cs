@@ -386,6 +386,37 @@ internal sealed class RetryAlertTests
             Has.All.Contain("an earlier URL, and failed: HTTP 404. The next goes to http://shop1.test/right/*."));
     }
 
+    [TestCase(true, 48)]
+    [TestCase(false, 48)]
+    [TestCase(false, 3)]
+    public void One_retrying_task_does_not_hide_others_of_its_family_at_another_service(bool hasWordIds, int others)
+    {
+        _cluster.World.Target.Shop = static _ => (502, 10);
+        CreateInvoices(1, "shop1.test/a", dueSecond: 0);
+        GoOnTo(200);
+        var before = Alerts();
+
+        CreateInvoices(others, "shop2.test/b", dueSecond: 210);
+        GoOnTo(400);
+
+        Assert.That(before, Is.EqualTo("runs_retrying"));
+        Assert.That(Alerts(), Does.Not.Contain("end of"));
+        Assert.That(Text(Incidents().Last(), "message"), Does.Contain("shop2.test"));
+
+        void CreateInvoices(int count, string endpoint, int dueSecond)
+        {
+            var tasks =
+                from number in Enumerable.Range(_lastNumber + 1, count)
+                let id = string.Concat($"{number}".Select(digit => hasWordIds ? (char)(digit - '0' + 'k') : digit))
+                select $$$"""
+                    {"format":"{{{(_dueMs / 1000) + dueSecond}}}","name":"invoice/{{{id}}}/send",{{{ForAnHour}}},
+                     "callback":{"url":"http://{{{endpoint}}}/{{{number}}}"}}
+                    """;
+            Ask("createTasks", $$"""{"tasks":[{{string.Join(',', tasks)}}]}""");
+            _lastNumber += count;
+        }
+    }
+
     private static string Text(JsonElement json, params string[] path) =>
         $"{path.Aggregate(json, static (parent, name) => parent.GetProperty(name))}";
 

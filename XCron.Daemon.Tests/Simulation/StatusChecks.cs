@@ -22,8 +22,8 @@ internal sealed class StatusChecks(History history, Action<string> wrong)
     /// <summary>Other tasks fail all the time, so a problem of tasks would let every answer pass.</summary>
     private static readonly string[] KindsThatCount =
     [
-        FindingKinds.NoLeader, FindingKinds.NodeDown, FindingKinds.NodeNotReady, FindingKinds.MemberGone,
-        FindingKinds.LinkBroken, FindingKinds.RunsLate, FindingKinds.WritesRefused, FindingKinds.WritesFailing,
+        "no_leader", "node_down", "node_not_ready", "member_gone",
+        "link_broken", "runs_late", "writes_refused", "writes_failing",
     ];
 
     /// <summary>How many answers of status were given under each premise.</summary>

@@ -1,11 +1,11 @@
 using System.Net;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Operations.Cluster;
-using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Problems;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -152,11 +152,13 @@ internal sealed class VerdictTests
             machine.Process!.Scheduler.Reload(options);
         cluster.GoOn(25_000);
 
-        return ClusterFindings.OfOpenPeerPorts(cluster.Leader.Process!.Scheduler.ApiParts.Cluster.Read()).Count();
+        var parts = cluster.Leader.Process!.Scheduler.ApiParts;
+        var notices = new Finders(parts.Problems).FindForStatus(parts.Cluster.Read()).Notices;
+        return notices.Count(static found => found.Kind == "peer_port_open");
     }
 
     private static string[] ProblemsOf(SimulatedMachine machine) =>
-        [.. machine.Process!.Scheduler.Status.FindProblems().Select(static found => $"{found.Kind} {found.Name}")];
+        [.. machine.Process!.Scheduler.FindProblems().Select(static found => $"{found.Kind} {found.Name}")];
 
     private static ClusterResponse ViewOf(SimulatedMachine machine) =>
         ClusterOperation.ResponseOf(machine.Process!.Scheduler.ApiParts.Cluster.Read());
@@ -164,6 +166,6 @@ internal sealed class VerdictTests
     private static (int Problems, int CanLose) VerdictOf(SimulatedMachine machine)
     {
         var scheduler = machine.Process!.Scheduler;
-        return (scheduler.Status.CountProblems(), scheduler.ApiParts.Cluster.Read().CanLose);
+        return (scheduler.CountProblems(), scheduler.ApiParts.Cluster.Read().CanLose);
     }
 }

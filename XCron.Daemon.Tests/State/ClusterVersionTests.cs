@@ -23,6 +23,7 @@ internal sealed class ClusterVersionTests
         [
             "ResumeTask.unresolved_ms", "UpdateTask.former_ms", "ClaimRun.unresolved_ms", "ClaimRun.expired_until_ms",
             "TaskRecordMessage.unresolved_times", "UnresolvedTimesMessage.numbers",
+            "ReportIncident.finding", "Incident.finding",
         ];
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes

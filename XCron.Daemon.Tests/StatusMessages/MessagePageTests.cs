@@ -98,7 +98,7 @@ internal sealed class MessagePageTests
         Of("member_gone", Findings.HoldsLostChanges),
         Of("node_not_ready", "the disk hangs: writes to the log do not finish"), Of("node_not_ready", name: null),
         Of("node_cloned", "10.0.0.9"),
-        Of("keys_missing"), Of("peer_port_open"), Of("peer_port_open", name: null),
+        Of("keys_missing", Findings.NoKeys), Of("peer_port_open"), Of("peer_port_open", name: null),
         Of("addresses_refused", "10.0.0.7, 10.0.0.9"),
         Of("stranger", "node 5c1e of another cluster"),
         Of("second_cluster", "stop this node, and empty its data directory"),
@@ -106,7 +106,7 @@ internal sealed class MessagePageTests
         Of("link_broken", "no answer") with { Peer = "10.0.0.3:9900" }, Of("clock_wrong", "3600"),
         Of("settings_differ", "[callback] signing_secrets"), Of("settings_differ", Findings.NoKeys),
         Of("node_cannot_reach", "http://bank.internal (connection refused)"),
-        Of("runs_late", "the oldest is 75 s late"), Of("disk_nearly_full", "8 % are free"),
+        Of("runs_late") with { Seconds = 75 }, Of("disk_nearly_full") with { Percent = 8 },
         Of("backup_failing", "HTTP 403"),
         Of("history_failing", "its files are slow or do not respond"), Of("history_copying"), Of("history_gap"),
         Of("certificate_expiring", "tls.peer_cert"),
@@ -118,7 +118,8 @@ internal sealed class MessagePageTests
            from stops in (bool[])[false, true]
            select Of("calendar_ending", "2026-12-31", "cn") with { Expired = expired, StopsTasks = stops },
         Of("alerts_undeliverable", "connection refused", "dingtalk+https://oapi.dingtalk.com/…"),
-        Of("memory_nearly_full", "85 % of the limit, most of it for order/ (90 %)"), Of("writes_refused", "memory"),
+        Of("memory_nearly_full") with { Percent = 85, Shares = [new() { Prefix = "order/", Percent = 90 }] },
+        Of("writes_refused", "memory"),
         Of("writes_refused", "disk"), Of("writes_failing"), Of("writes_failing", name: null),
         Of("outage", "writes_failing"),
         Of("data_lost", "/backups/xcron-5f2c81d0-1-00000042-20270103T170000Z.jsonl.gz", "5f2c81d0"),
@@ -162,7 +163,7 @@ internal sealed class MessagePageTests
     public void The_page_has_every_kind_and_every_action()
     {
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(All.Select(static found => found.Kind).Distinct(), Is.EquivalentTo(ValuesOf(typeof(FindingKinds))));
+        Assert.That(All.Select(static found => found.Kind).Distinct(), Is.EquivalentTo(ProblemKinds.All.Keys));
         Assert.That(Runs.Select(static run => run.Cause), Is.SupersetOf(ValuesOf(typeof(RunCauses))));
         Assert.That(
             Messages().Select(static one => one.Next?.Action).Distinct(),
@@ -200,8 +201,9 @@ internal sealed class MessagePageTests
     private static IEnumerable<Message> Messages()
     {
         var (task, time) = (AlertMessages.Task("pay/transfer", 7), InWords.TimeInZone(NightMs, Shanghai));
-        var ends = All.Where(static found => !found.EndsAfterADay())
-            .Select(static found => AlertMessages.OfEnd(found, isRemoved: false, Shanghai));
+        var ends = All.Where(static found => found.Kind is not ("node_down" or "keys_missing"))
+            .Where(static found => !ProblemKinds.Of(found).EndsQuietly)
+            .Select(static found => FindingMessages.OfEnd(found, Shanghai));
         return
         [
             .. Runs.Select(static run => RunMessages.Of(run)),
@@ -219,7 +221,7 @@ internal sealed class MessagePageTests
                     AlertMessages.WasDismissed(time),
                     AlertMessages.WasOutstanding(time),
                     AlertMessages.OutstandingInAll(2))),
-            AlertMessages.OfEnd(Of("member_gone"), isRemoved: true, Shanghai),
+            FindingMessages.OfEnd(Of("member_gone", Findings.Removed), Shanghai),
             new(
                 Wording.JoinNonEmpty(Wording.Same("\n"), ends.Select(static end => end.Title).Distinct()),
                 Wording.None),

@@ -31,14 +31,14 @@ internal sealed class MessagePartsTests
 
     private static readonly Finding[] AboutFailedRun =
     [
-        new() { Kind = FindingKinds.TasksFailing, Run = Failed },
-        new() { Kind = FindingKinds.TasksFailing, Run = Failed, Family = "pay/*", Count = 2 },
-        new() { Kind = FindingKinds.RunsOutstanding, Run = Failed, Count = 2 },
-        new() { Kind = FindingKinds.RunsUnresolved, Run = Failed, Count = 2 },
-        new() { Kind = FindingKinds.RunsExpired, Run = Failed, Count = 1 },
-        new() { Kind = FindingKinds.RetryFailed, Run = Failed, Count = 1 },
-        new() { Kind = FindingKinds.TimesWaiting, WaitsFor = Failed },
-        new() { Kind = FindingKinds.BackfillStopped, Backfill = Backfill with { StoppedBy = "run", Run = Failed } },
+        new() { Kind = "tasks_failing", Run = Failed },
+        new() { Kind = "tasks_failing", Run = Failed, Family = "pay/*", Count = 2 },
+        new() { Kind = "runs_outstanding", Run = Failed, Count = 2 },
+        new() { Kind = "runs_unresolved", Run = Failed, Count = 2 },
+        new() { Kind = "runs_expired", Run = Failed, Count = 1 },
+        new() { Kind = "retry_failed", Run = Failed, Count = 1 },
+        new() { Kind = "times_waiting", WaitsFor = Failed },
+        new() { Kind = "backfill_stopped", Backfill = Backfill with { StoppedBy = "run", Run = Failed } },
     ];
 
     [Test]
@@ -70,7 +70,7 @@ internal sealed class MessagePartsTests
     public void The_command_line_shows_the_whole_message_of_a_node_that_sends_no_parts()
     {
         var next = new NextStep { Action = NextActions.Retry, Text = "Retry.", Command = "xcron retry 7-1" };
-        var found = new Finding { Kind = FindingKinds.TasksFailing, Message = "a failed\nWhy.\nRetry.", Next = next };
+        var found = new Finding { Kind = "tasks_failing", Message = "a failed\nWhy.\nRetry.", Next = next };
 
         Assert.That(Explanations.OnOneLine(found), Is.EqualTo("a failed | Why. | Retry. Next: xcron retry 7-1"));
     }
@@ -86,7 +86,7 @@ internal sealed class MessagePartsTests
     {
         var run = Failed with { Cause = cause, Work = work, Next = new() { Action = action } };
 
-        var parts = InEnglish(new() { Kind = FindingKinds.TasksFailing, Run = run }).Parts!;
+        var parts = InEnglish(new() { Kind = "tasks_failing", Run = run }).Parts!;
 
         Assert.That(
             (parts.StoppedRetrying, parts.Caution is not null, parts.NeedsCare),
@@ -96,7 +96,7 @@ internal sealed class MessagePartsTests
     [Test]
     public void The_caution_of_an_unfinished_restore_has_what_to_do_before_its_command()
     {
-        var parts = InEnglish(new() { Kind = FindingKinds.RestoreUnfinished }).Parts!;
+        var parts = InEnglish(new() { Kind = "restore_unfinished" }).Parts!;
 
         Assert.That(parts.Caution, Does.EndWith(parts.Advice!));
     }
@@ -106,7 +106,7 @@ internal sealed class MessagePartsTests
     {
         var found = new Finding
         {
-            Kind = FindingKinds.BackfillStopped, Backfill = Backfill with { StoppedBy = BackfillWords.Pause },
+            Kind = "backfill_stopped", Backfill = Backfill with { StoppedBy = BackfillWords.Pause },
         };
 
         Assert.That(

@@ -38,7 +38,7 @@ internal sealed partial class StoredErrorsTests
 
         Assert.That(
             Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(patterns))),
-            Is.EqualTo("0a87cbd9f224a9507d53b95fd3d2b7eab3bba27bd813f5e6e95eba4ccac852ab"),
+            Is.EqualTo("dfdab868898b8d00b2938d336deff8944f2f1b2c0c6cb73361658d5b00544eb1"),
             "Add an entry to RunErrors instead.");
     }
 

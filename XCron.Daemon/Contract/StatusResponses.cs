@@ -15,7 +15,7 @@ internal sealed record StatusResponse
     public required IEnumerable<Finding> Notices { get; init; }
 }
 
-/// <summary>A problem or a notice. <see cref="FindingKinds"/> says which fields each kind has.</summary>
+/// <summary>A problem or a notice. The declaration of its kind says which fields it has.</summary>
 [Schema("Finding")]
 internal sealed record Finding : IExplained
 {
@@ -105,6 +105,21 @@ internal sealed record Finding : IExplained
     [Description("The cause or error, the names of settings, or a number.")]
     public string? Detail { get; init; }
 
+    [Description("For disk_nearly_full: how much of the disk is free. For memory_nearly_full: how much is in use.")]
+    public double? Percent { get; init; }
+
+    [Description("For memory_nearly_full: the tasks that use most.")]
+    public IReadOnlyList<MemoryShare>? Shares { get; init; }
+
+    [Description("For runs_late: how late the oldest run is.")]
+    public long? Seconds { get; init; }
+
+    [Description("For calendar_ending: whether it has no weekdays, so that its tasks stop at its end.")]
+    public bool? StopsTasks { get; init; }
+
+    [Description("The path of the console's page for it, such as cluster or queues.")]
+    public string? Page { get; init; }
+
     [Description("When it began.")]
     public Moment? Since { get; init; }
 
@@ -142,16 +157,15 @@ internal sealed record Finding : IExplained
     /// <summary>Whether the family, used as a pattern, selects the same tasks in this state.</summary>
     internal bool MatchSelectsSame { get; init; }
 
-    /// <summary>Whether it deserves no alert now, but has not ended either.</summary>
-    internal bool OnlyKeepsAlertOpen { get; init; }
+    internal Severity Severity { get; init; }
 
     /// <summary>
     /// For kinds that a pause suspends: all runs that are not done and not paused, even if Count leaves some out.
     /// </summary>
     internal long? ActiveCount { get; init; }
 
-    /// <summary>For calendar_ending: whether it has no weekdays, so that its tasks stop. Null if unknown.</summary>
-    internal bool? StopsTasks { get; init; }
+    /// <summary>The id of the member that has the problem, for kinds that not only the watcher reports.</summary>
+    internal ulong NodeId { get; init; }
 }
 
 /// <summary>The failures of a group that have one kind of error at one endpoint.</summary>
@@ -274,155 +288,11 @@ internal sealed record FoundTask
     public Moment? Since { get; init; }
 }
 
-/// <summary>
-/// The values of <see cref="Finding.Kind"/>, each with the fields that it fills. Scripts use these, so they never
-/// change. An incident of a node or a calendar has the kind of the incident, with name, detail and since.
-/// </summary>
-internal static class FindingKinds
+internal sealed record MemoryShare
 {
-    public const string NoLeader = "no_leader";
+    [Description("The beginning of the names. Null for tasks without a name.")]
+    public required string? Prefix { get; init; }
 
-    /// <summary>With name and since.</summary>
-    public const string NodeDown = "node_down";
-
-    /// <summary>With name, and the cause as detail. A key with a prefix gets neither.</summary>
-    public const string NodeNotReady = "node_not_ready";
-
-    /// <summary>With the member's address as name, and who answers there as detail.</summary>
-    public const string Stranger = "stranger";
-
-    /// <summary>With the member's address as name, and the IP address of the other process as detail.</summary>
-    public const string NodeCloned = "node_cloned";
-
-    /// <summary>With the name of a member that needs no key, although others do.</summary>
-    public const string KeysMissing = "keys_missing";
-
-    /// <summary>A notice. It has a name if it is about only one node.</summary>
-    public const string PeerPortOpen = "peer_port_open";
-
-    /// <summary>A notice with the name of a member, and the IP addresses as detail.</summary>
-    public const string AddressesRefused = "addresses_refused";
-
-    /// <summary>With name, and what to do as detail.</summary>
-    public const string SecondCluster = "second_cluster";
-
-    /// <summary>A notice with name, and the line to add as detail.</summary>
-    public const string JoinMissing = "join_missing";
-
-    /// <summary>A notice with name.</summary>
-    public const string NodeDrained = "node_drained";
-
-    /// <summary>With name, peer, and the error as detail.</summary>
-    public const string LinkBroken = "link_broken";
-
-    /// <summary>With name, and the seconds as detail.</summary>
-    public const string ClockWrong = "clock_wrong";
-
-    /// <summary>With name, and the settings as detail. A notice until it is an incident.</summary>
-    public const string SettingsDiffer = "settings_differ";
-
-    /// <summary>With the address as name, and the error as detail.</summary>
-    public const string AlertsUndeliverable = "alerts_undeliverable";
-
-    /// <summary>With waits_for, and the tasks that wait with their count. A problem or a notice.</summary>
-    public const string TimesWaiting = "times_waiting";
-
-    /// <summary>For one task: with name, tasks, run, since, and the count of times.</summary>
-    public const string RunsOutstanding = "runs_outstanding";
-
-    /// <summary>For one task: with name, tasks, run, since, and the count of times.</summary>
-    public const string RunsUnresolved = "runs_unresolved";
-
-    /// <summary>With name, and the count of waiting runs.</summary>
-    public const string QueuePaused = "queue_paused";
-
-    /// <summary>With tasks and count.</summary>
-    public const string NeedsBroken = "needs_broken";
-
-    /// <summary>With tasks and count.</summary>
-    public const string PredecessorMissing = "predecessor_missing";
-
-    /// <summary>
-    /// For one task or one family: with name, tasks, count, since, error and run. A family with several causes has
-    /// no error and no run. If all its tasks may be retried at once, the beginning of their names is the detail.
-    /// </summary>
-    public const string TasksFailing = "tasks_failing";
-
-    /// <summary>With the family as name, count, since, tasks, causes, endpoint, and the last error as detail.</summary>
-    public const string RunsRetrying = "runs_retrying";
-
-    /// <summary>With family, count, since, tasks, and restore or queue as detail. A problem or a notice.</summary>
-    public const string RunsPaused = "runs_paused";
-
-    /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
-    public const string RunsExpired = "runs_expired";
-
-    /// <summary>
-    /// With the queue as name, count, since, until, at_risk, tasks, and the limit as detail. A problem or a notice.
-    /// </summary>
-    public const string QueueBacklog = "queue_backlog";
-
-    /// <summary>For one task or one family: with name, count, since, tasks, endpoint, and the limit as detail.
-    /// </summary>
-    public const string RunsWaiting = "runs_waiting";
-
-    /// <summary>For one periodic task: with name, count, since, tasks, error and run.</summary>
-    public const string RetryFailed = "retry_failed";
-
-    /// <summary>With the count of further items, and their kind as detail.</summary>
-    public const string More = "more";
-
-    /// <summary>A notice with count, since, until, and the latest tasks.</summary>
-    public const string FailuresDropped = "failures_dropped";
-
-    /// <summary>A notice with the node as name, and the cause as detail.</summary>
-    public const string HistoryFailing = "history_failing";
-
-    /// <summary>A notice with the node as name.</summary>
-    public const string HistoryCopying = "history_copying";
-
-    /// <summary>A notice with the node as name, and the end of the gap as until.</summary>
-    public const string HistoryGap = "history_gap";
-
-    /// <summary>A notice with the node as name, the setting as detail, and its oldest time as until.</summary>
-    public const string HistoryShort = "history_short";
-
-    /// <summary>A notice with tasks and count, and with until if all pauses have an end.</summary>
-    public const string TasksPaused = "tasks_paused";
-
-    /// <summary>A notice with tasks and count.</summary>
-    public const string TasksHeldBack = "tasks_held_back";
-
-    /// <summary>With the lost cluster as name, its newest backup as detail, and the time of that as until.</summary>
-    public const string DataLost = "data_lost";
-
-    /// <summary>With tasks and count.</summary>
-    public const string RestoreUnfinished = "restore_unfinished";
-
-    /// <summary>With the first task of each chain, and count.</summary>
-    public const string AheadOfClock = "ahead_of_clock";
-
-    /// <summary>With name, the setting as detail, until and expired. A problem or a notice.</summary>
-    public const string CertificateExpiring = "certificate_expiring";
-
-    /// <summary>With disk or memory as detail, and for a disk with name.</summary>
-    public const string WritesRefused = "writes_refused";
-
-    /// <summary>With since, and with name if only one node is concerned.</summary>
-    public const string WritesFailing = "writes_failing";
-
-    /// <summary>A notice with since and until, and with the count of runs or writes_failing as detail.</summary>
-    public const string Outage = "outage";
-
-    /// <summary>With backfill, its first task as tasks, and the count of times that are left.</summary>
-    public const string BackfillStopped = "backfill_stopped";
-
-    // These are kinds of incidents too.
-    public const string MemberGone = "member_gone";
-    public const string NodeCannotReach = "node_cannot_reach";
-    public const string RunsLate = "runs_late";
-    public const string DiskNearlyFull = "disk_nearly_full";
-    public const string BackupFailing = "backup_failing";
-    public const string MemoryNearlyFull = "memory_nearly_full";
-    public const string CalendarEnding = "calendar_ending";
+    [Description("Their part of the memory of all tasks.")]
+    public required int Percent { get; init; }
 }

@@ -1,10 +1,12 @@
-using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Node.History;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Problems;
+using XCron.Daemon.Node.Reach;
 using XCron.Daemon.Platform;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Cluster;
@@ -27,7 +29,7 @@ internal sealed class ClusterView(
     XCronOptions options,
     Surroundings around,
     TimeProvider time)
-    : IClusterView, IClusterWrites
+    : IClusterView, IClusterHealth
 {
     /// <summary>
     /// How long to wait for answers. For nodes that do not answer, only the data from the log is returned.
@@ -36,6 +38,7 @@ internal sealed class ClusterView(
 
     private readonly long _startedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private readonly string _httpAddress = PartOptions.HttpAddress(options);
+    private readonly SilenceWatch _silences = new(raft.Self, time);
 
     // Written by a reload, and read by requests.
     private volatile XCronOptions _options = options;
@@ -55,7 +58,15 @@ internal sealed class ClusterView(
 
     public required AddressTrust Trust { get; init; }
 
+    public required Handover Handover { get; init; }
+
+    public required LatenessWatch Lateness { get; init; }
+
     public bool IsAlone => raft.IsAlone;
+
+    public bool IsUpToDate => readiness.IsUpToDate;
+
+    public bool MayHaveLostData => Backups is { Loss.IsUndecided: true } || Read().Lost.Any();
 
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
@@ -73,13 +84,18 @@ internal sealed class ClusterView(
 
     public void Reload(XCronOptions newer) => _options = newer;
 
-    /// <summary>Returns each member as the alerts see it. Empty before this node runs.</summary>
-    public IReadOnlyList<MemberHealth> ReadHealth() =>
-    [
-        .. from member in raft.Status?.Membership.Members ?? []
-           let hasAnswered = member.Id == raft.Self || poll.Answers.Any(answer => answer.Id == member.Id)
-           select HealthOf(member) with { HasAnswered = hasAnswered },
-    ];
+    public bool IsMember(NodeId node) => HostOf(node) is not null;
+
+    /// <summary>Judges the members' silence and this node's lateness. Call this about once a second.</summary>
+    public void Measure(OutageWatch outages)
+    {
+        // IsUpToDate is asked last, because it can change while the members are read.
+        _silences.Turn([.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)], IsUpToDate);
+        if (IsUpToDate)
+            Lateness.Turn(Firing.OldestOverdueMs, Firing.TakeLateAtStartMs(), outages.MayReport);
+        else
+            Lateness.NoteStale();
+    }
 
     /// <summary>The first and the latest failure of a period in which writes fail on a majority, or null.</summary>
     public (long FirstMs, long LastMs)? FindWritesFailingOnMost()
@@ -124,13 +140,16 @@ internal sealed class ClusterView(
     {
         var own = backups.Loop.Figures;
         LostCluster[] lost = [.. backups.Loss.Lost.Select(MessageOf)];
-        return new BackupCondition
+        var condition = new BackupCondition
         {
             NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
             Error = own.Error,
             Lost = lost.LastOrDefault(),
             LostEarlier = { lost.SkipLast(1) },
         };
+        if (own.Works || own.Failures > 0)
+            condition.Failures = own.Failures;
+        return condition;
     }
 
     private static LostCluster MessageOf(LostBackup lost) =>
@@ -153,23 +172,23 @@ internal sealed class ClusterView(
     private MemberHealth HealthOf(Member member)
     {
         if (member.Id == raft.Self)
-            return new(member.Id, member.Address, IsUp: true);
+            return new(member.Id, IsUp: true);
 
         if (poll.Answers.Any(answer => answer.Id == member.Id && answer.Reply.Condition is { HoldsLostChanges: true }))
-            return new(member.Id, member.Address, IsUp: false) { IsReached = true, HoldsLostChanges = true };
+            return new(member.Id, IsUp: false) { IsReached = true, HoldsLostChanges = true };
 
         if (poll.Answers.Any(answer => answer.Id == member.Id && answer.Reply.Condition is { IsLoading: true }))
-            return new(member.Id, member.Address, IsUp: false) { IsReached = true, IsLoading = true };
+            return new(member.Id, IsUp: false) { IsReached = true, IsLoading = true };
 
         var isReached = IsReached(member.Id, poll.Answers);
         if (liveness.Find(member.Id) is not { Session.LastRenewal: var renewal } heard)
-            return new(member.Id, member.Address, IsUp: false) { IsReached = isReached };
+            return new(member.Id, IsUp: false) { IsReached = isReached };
 
         // A member whose network was cut asks the others to wait longer for its next renewal. If it is cut off again,
         // it would seem alive for all that time. So owner_timeout is the limit if nobody reaches it.
         var silentFor = Clock.GetElapsedTime(heard.Timestamp);
         var isUp = Renews(member.Id) && (isReached || silentFor.TotalMilliseconds <= renewal.OwnerTimeoutMs);
-        return new(member.Id, member.Address, isUp, DateTimeOffset.FromUnixTimeMilliseconds(renewal.NowMs))
+        return new(member.Id, isUp, DateTimeOffset.FromUnixTimeMilliseconds(renewal.NowMs))
         {
             IsReached = isReached, SilentFor = silentFor,
         };
@@ -195,6 +214,8 @@ internal sealed class ClusterView(
     private NodeCondition ReadOwnCondition()
     {
         var certificates = around.Certificates().ToArray();
+        var oddSettings = raft.IsAlone ? [] : poll.FindOddSettings();
+        var lateness = Lateness.Verdict;
         return new NodeCondition
         {
             NotReady = readiness.Trouble() ?? "",
@@ -204,7 +225,8 @@ internal sealed class ClusterView(
             IsPeerPortOpen = _options is { IsPeerPortLocked: true, TrustedNetworks.Count: > 0 } && !raft.IsAlone,
             RefusedAddresses = { Trust.Refused.Select(static address => $"{address}").Order(StringComparer.Ordinal) },
             Links = { poll.Links },
-            OddSettings = { poll.FindOddSettings() ?? [] },
+            OddSettings = { oddSettings ?? [] },
+            AreSettingsUnknown = oddSettings is null,
             IsDiskFull = raft.IsDiskFull,
             FailingWrites = Writes.Read(),
             HistoryTrouble = History?.FindTrouble() is { } found
@@ -218,6 +240,9 @@ internal sealed class ClusterView(
             Certificates = { certificates.ToDictionary(static one => one.Setting, static one => one.EndMs) },
             CertificateStarts = { certificates.ToDictionary(static one => one.Setting, static one => one.StartMs) },
             OldestOverdueMs = Firing.OldestOverdueMs,
+            LateMs = lateness.LateMs,
+            MayBeLate = lateness.IsUnknown,
+            MissedServices = Handover.MissedServices ?? "",
             Backups = Backups is null ? null : ConditionOf(Backups),
         };
     }
@@ -315,7 +340,9 @@ internal sealed class ClusterView(
             Lag = answer is null ? null : Math.Max(0, status.Commit.Value - answer.Reply.AppliedIndex),
             Shards = tasks.Ownership.Owners.Count(owner => owner.Node == member.Id),
             IsUp = isUp,
-            SinceMs = isUp ? answer?.Reply.StartedMs : heard?.At.ToUnixTimeMilliseconds(),
+            SinceMs = isUp ? answer?.Reply.StartedMs : heard?.Session.LastRenewal.NowMs,
+            HasAnswered = answer is not null,
+            Presence = _silences.Of(member.Id),
             Version = answer?.Reply.Version,
             ClockOffset = answer?.ClockOffset,
             ClockOffsetError = answer?.ClockOffsetError,
@@ -329,10 +356,19 @@ internal sealed class ClusterView(
             IsApiGuarded = LatestOf(member.Id, answers)?.IsApiGuarded,
             IsPeerPortOpen = condition is { IsPeerPortOpen: true },
             RefusedAddresses = condition?.RefusedAddresses ?? [],
-            OddSettings = condition?.OddSettings ?? [],
+            OddSettings = condition is { AreSettingsUnknown: false } ? condition.OddSettings : null,
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
             OldestOverdueMs = condition is { HasOldestOverdueMs: true } ? condition.OldestOverdueMs : null,
+            LateMs = condition is { LateMs: > 0 } ? condition.LateMs : null,
+            MayBeLate = condition is { MayBeLate: true },
+            MissedServices = condition is { HasMissedServices: true } ? condition.MissedServices : null,
+            FailedBackups = condition switch
+            {
+                { Backups: null } => 0,
+                { Backups.HasFailures: true } => condition.Backups.Failures,
+                _ => null,
+            },
             Certificates = condition is null ? [] : CertificatesOf(condition),
             HistoryTrouble = condition?.HistoryTrouble is not { } history ? null : new Finding
             {

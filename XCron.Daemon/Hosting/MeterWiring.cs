@@ -1,6 +1,5 @@
 using XCron.Daemon.Api.Backups;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;
@@ -9,6 +8,7 @@ using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Problems;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
@@ -102,21 +102,22 @@ internal static class MeterWiring
             "name", watched.Outstanding);
     }
 
-    public static void Observe(DaemonMetrics metrics, StatusOperation status, IClusterView cluster, Readiness readiness)
+    public static void Observe(DaemonMetrics metrics, ProblemScope scope, IClusterView cluster, Readiness readiness)
     {
+        var finders = new Finders(scope);
         metrics.ObserveByTag(
             "xcron.cluster.member", "{node}", "Always 1. The label has the id of this node's cluster.", "cluster_id",
             () => cluster.ClusterId is { } id ? [(id.ToString(), 1L)] : []);
         metrics.ObserveGauge(
             "xcron.problems", "{problem}", "The problems that xcron status shows, without their consequences.", () =>
-                status.CountProblems());
+                finders.CountProblems(cluster.Read()));
         metrics.ObserveGauge(
             "xcron.runs.retrying", "{run}",
             "Runs of tasks with alerts that count for runs_retrying. The same on every node.",
-            () => status.CountRetrying());
+            () => finders.CountRetrying());
         metrics.ObserveByTag(
             "xcron.queue.oldest_wait", "s", "How long the oldest due run of a queue has waited for its turn.", "queue",
-            status.Backlogs.ReadOldestWaits);
+            new BacklogFinder(scope).ReadOldestWaits);
         metrics.ObserveGauge(
             "xcron.cluster.can_lose", "{node}", "How many more voters may fail.", () => cluster.Read().CanLose);
         metrics.ObserveGauge(

@@ -28,10 +28,6 @@ internal sealed class PeerPoll(
     /// <summary>The answers of the members that have answered in the last turn.</summary>
     public IEnumerable<PeerAnswer> Answers => _peers.Where(static peer => peer.Failures == 0).Select(one => one.Last!);
 
-    /// <summary>Whether this node needs no key although another member does.</summary>
-    public bool LacksKeys => !settings.Current.IsApiGuarded
-        && Array.Exists(_peers, static peer => peer.Last is { IsApiGuarded: true });
-
     /// <summary>Whether no member has answered yet, and it is too early to take all of them for down.</summary>
     public bool AwaitsFirstAnswer => Array.TrueForAll(_peers, static peer => peer.Last is null)
         && Array.Exists(_peers, static peer => peer.Failures < MaxFailures);

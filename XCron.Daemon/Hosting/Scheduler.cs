@@ -1,8 +1,6 @@
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Memory;
-using XCron.Daemon.Api.Operations.Status;
-using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Pauses;
 using XCron.Daemon.Contract;
@@ -15,6 +13,7 @@ using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Problems;
 using XCron.Daemon.Node.Reach;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform.Timing;
@@ -59,6 +58,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly PeerPoll _poll;
     private readonly ClusterView _clusterView;
     private readonly RecentRuns _runs;
+    private readonly ProblemScope _problems;
     private readonly AlertLoop _alerts;
     private readonly Handover _handover;
     private readonly Probes _probes;
@@ -153,17 +153,16 @@ internal sealed class Scheduler : IAsyncDisposable
             Backups = _backups,
             Firing = _firing,
             Trust = _trust,
+            Handover = _handover,
+            Lateness = new(
+                _state, new UnsentRuns(_state, Session.Node, options.Slots, _time), () => options.Alerts.LateAfter,
+                _time),
         };
         _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
         {
             Self = Session.Node, Interval = around.PollInterval,
         };
-        var figures = new NodeFigures(
-            around, Readiness, _firing, _handover, _memory, _poll, _clusterView, _backups, StatusOf)
-        {
-            Outages = _outages, Unsent = new(_state, Session.Node, options.Slots, _time),
-        };
-        _alerts = new AlertLoop(_state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
+        _alerts = new(_state, _replica, Session, options.Alerts, _clusterView, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
         PeerRequests = new PeerRequests(_raft, _trust, _clusterView, _probes, _tests, _history);
         Cluster = new ClusterPeerService(around.Peer, around.CheckPeer, PeerRequests);
@@ -172,10 +171,21 @@ internal sealed class Scheduler : IAsyncDisposable
             MaxCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
             LateAfter = () => options.Alerts.LateAfter,
         };
+        _problems = new ProblemScope
+        {
+            Tasks = _state,
+            Runs = _runs,
+            Time = _time,
+            Zone = options.Alerts.Zone,
+            Slots = options.Slots,
+            FailedRetention = options.Get(Settings.FailedRetention),
+            LateAfter = () => options.Alerts.LateAfter,
+            MemoryLimitBytes = () => _memory.LimitBytes,
+            NameOfAddress = hash => _alerts.Addresses.FirstOrDefault(to => to.Hash == hash)?.ToString(),
+        };
         _signIn = new SignInSetup(_firingOptions.Sender, _time, _logger);
         ApiParts = ApiPartsOf(options, stateAccess);
         Api = new ApiEndpoints(ApiParts);
-        Status = StatusOf(null);
         Connect();
     }
 
@@ -200,28 +210,18 @@ internal sealed class Scheduler : IAsyncDisposable
 
     public ApiEndpoints Api { get; }
 
-    /// <summary>What is wrong, for a reader who sees everything.</summary>
-    public StatusOperation Status { get; }
-
     private bool HasRaftStarted => _raft.Status is not null;
 
     /// <summary>Null without [log] audit.</summary>
     private ILogger? AuditLogger =>
         _options.Get(Settings.Audit) ? _around.Loggers.CreateLogger(DaemonTrace.AuditCategory) : null;
 
-    /// <summary>What is wrong for a key or an address with this prefix.</summary>
-    public StatusOperation StatusOf(NamePrefix? team)
-    {
-        var (state, runs) = team is null ? (ApiParts.State, _runs) : TeamAccess.Limit(ApiParts.State, _runs, team);
-        return new StatusOperation(state, ApiParts.Settings, runs, _clusterView, ApiParts.Sender);
-    }
-
     /// <summary>Adds the metrics of the parts. The Raft node must be running.</summary>
     public void Measure(DaemonMetrics metrics, RaftNode node, FiringMeters meters, MachineSampler machine)
     {
         MeterWiring.Observe(metrics, node, _state, _firing, meters, machine, _liveness, _memory);
         MeterWiring.Observe(metrics, _state, _alerts);
-        MeterWiring.Observe(metrics, Status, _clusterView, Readiness);
+        MeterWiring.Observe(metrics, _problems, _clusterView, Readiness);
         MeterWiring.Observe(metrics, _backups?.Loop, _time);
         if (_history is not null)
             MeterWiring.Observe(metrics, _history.Writer);
@@ -340,6 +340,7 @@ internal sealed class Scheduler : IAsyncDisposable
         var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
         var pauses = new PauseEnd(ApiParts.State, ApiParts.Settings, MayEndPauses);
         var condition = new OwnerCondition(_raft, _state, _firing, _steadyTime, _liveness, _handover);
+        var reconciler = new Reconciler(_problems, _replica, Session, _options.Alerts);
         return
         [
             () => _lease.RunAsync(condition, stopping),
@@ -349,6 +350,10 @@ internal sealed class Scheduler : IAsyncDisposable
             () => lost.RunAsync(stopping),
             () => _memory.RunAsync(sweep, OtherMemoryLimits, _around.PollInterval, stopping),
             () => _alerts.RunAsync(_around.PollInterval, stopping),
+            () => Repeat("Watching the nodes", MeasureAsync, stopping),
+            () => new TurnGuard("Reporting problems", _time, _logger).RepeatAsync(
+                () => reconciler.TurnAsync(_clusterView.Read(), () => Readiness.IsUpToDate), 2 * _around.PollInterval,
+                stopping),
             () => Api.Reports.RunAsync(stopping),
             () => Repeat("Watching the writes", _writes.TurnAsync, stopping),
             () => Repeat("Reporting outages", _outages.TurnAsync, stopping),
@@ -363,6 +368,12 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private Task Repeat(string what, Func<Task> turn, CancellationToken stopping) =>
         new TurnGuard(what, _time, _logger).RepeatAsync(turn, _around.PollInterval, stopping);
+
+    private Task MeasureAsync()
+    {
+        _clusterView.Measure(_outages);
+        return Task.CompletedTask;
+    }
 
     private void Connect()
     {
@@ -480,6 +491,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Runs = _runs,
             PastRuns = _history?.Reader,
             Cluster = _clusterView,
+            Problems = _problems,
             ChangeMembers = ChangeMembersAsync,
             Sender = _tests.ToSender(),
             Rates = _around.Rates,

@@ -290,4 +290,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// one team pushed out those of another.
     /// </summary>
     public static Rule SharedDroppedFailures => new(ClusterVersion.V011);
+
+    /// <summary>The incident of a node, a calendar or the memory stores its values, and not only a text.</summary>
+    public static Rule FindingsInIncidents => new(ClusterVersion.V011);
 }

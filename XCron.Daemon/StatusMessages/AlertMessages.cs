@@ -1,5 +1,4 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.StatusMessages;
@@ -106,53 +105,6 @@ internal static class AlertMessages
         };
         return new Message(title, new("Too many fail to name them all.", "失败的任务太多，无法逐一列出。"))
             .Advise(NextActions.Inspect, "The list has them all.", "完整内容见列表。", "xcron list --failing");
-    }
-
-    /// <summary>A problem has ended.</summary>
-    /// <param name="found">The problem as it was.</param>
-    /// <param name="isRemoved">Whether it has ended because its node is no longer a member.</param>
-    /// <param name="zone">For the time at which it began.</param>
-    public static Message OfEnd(Finding found, bool isRemoved, Zone zone)
-    {
-        var name = found.Name;
-        var began = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
-        Wording title = found.Kind switch
-        {
-            _ when isRemoved => new($"Node {name} is no longer a member", $"节点 {name} 已不再是集群成员"),
-            FindingKinds.RunsLate =>
-                new($"Node {name} sent runs late, and is on time again", $"节点 {name} 的执行曾经迟到，现已恢复准时"),
-            FindingKinds.MemberGone => new($"Node {name} is back", $"节点 {name} 已恢复"),
-            FindingKinds.NodeCloned => new($"No other process claims to be node {name}", $"已没有其他进程自称是节点 {name}"),
-            FindingKinds.DiskNearlyFull => new($"Node {name} has space on its disk again", $"节点 {name} 的磁盘空间已恢复"),
-            FindingKinds.NodeCannotReach => new($"Node {name} can reach its services again", $"节点 {name} 不再有无法访问的服务"),
-            FindingKinds.SettingsDiffer =>
-                new($"Node {name} has the same settings as the others again", $"节点 {name} 的配置已恢复一致"),
-            FindingKinds.BackupFailing => new($"The backups of node {name} no longer fail", $"节点 {name} 的备份不再失败"),
-            FindingKinds.MemoryNearlyFull => new("The memory for tasks has room again", "任务内存已恢复充足"),
-            FindingKinds.CalendarEnding =>
-                new($"Calendar {name} was extended, or is no longer used", $"日历 {name} 已延长或不再被使用"),
-            FindingKinds.DataLost => new("The lost tasks were restored, or their loss was accepted", "丢失的任务已恢复，或已确认放弃"),
-            FindingKinds.RestoreUnfinished => new("No task is paused by a restore any more", "恢复备份时暂停的任务均已处理"),
-            FindingKinds.AheadOfClock => new("No task is ahead of the clock any more", "已没有任务超前于时钟"),
-            FindingKinds.CertificateExpiring when found.Detail == Findings.OfAuthority =>
-                new($"Node {name} no longer depends on the old certificate authority", $"节点 {name} 已不再依赖旧的 CA 证书"),
-            FindingKinds.CertificateExpiring =>
-                new($"Node {name} no longer presents the old {found.Detail}", $"节点 {name} 已不再使用旧的 {found.Detail}"),
-            FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),
-            FindingKinds.WritesFailing => new("Writes succeed again", "写入已恢复"),
-            FindingKinds.QueuePaused => new($"Queue {name} is no longer paused", $"队列 {name} 已不再暂停"),
-            FindingKinds.RunsUnresolved when found.Rest =>
-                new("Status now names all tasks with unresolved runs", "有未解决执行的任务现已全部列在状态中"),
-            FindingKinds.RunsUnresolved when (name ?? found.Tasks?.FirstOrDefault()?.TaskId) is var task => new(
-                $"The unresolved runs of {task} have succeeded, were dismissed, or are older than failed_retention",
-                $"{task} 未解决的执行已成功、已忽略，或已超过 failed_retention"),
-            FindingKinds.QueueBacklog => BacklogMessages.TitleOfEnd(found),
-            _ when found.IsOfUndoneRuns() => FamilyMessages.TitleOfEnd(found),
-            _ => Ended(FindingMessages.Of(found, zone).Title),
-        };
-        return new(title, new($"The problem began on {began.English}.", $"问题开始于 {began.Chinese}。"));
-
-        static Wording Ended(Wording title) => new($"This has ended: {title.English}", $"已结束：{title.Chinese}");
     }
 }
 

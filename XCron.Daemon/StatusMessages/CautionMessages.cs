@@ -23,16 +23,6 @@ internal static class CautionMessages
     /// <summary>Whether a retry may do the work twice.</summary>
     public static bool NeedsCare(TaskTime run) => run.Caution is not null || run.Work is "unknown" or "in_doubt";
 
-    /// <summary>Whether the explanation says what must happen before its command, or why it may do harm.</summary>
-    public static bool IsAllCaution(Finding found) => found.Kind switch
-    {
-        FindingKinds.RunsPaused or FindingKinds.TasksPaused => found.PausedWithOthers || found.RunningOut
-            || found.Detail == TaskWords.PausedByRestore
-            || found.Tasks?.Any(static task => task.Detail is not null) == true,
-        FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock => true,
-        _ => false,
-    };
-
     private static Wording? WorkOf(TaskTime run) => run switch
     {
         { Work: null, Caution: Cautions.InDoubt } => RunMessages.WorkOf(run with { Work = "unknown" }),

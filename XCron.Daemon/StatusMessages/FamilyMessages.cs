@@ -10,32 +10,9 @@ namespace XCron.Daemon.StatusMessages;
 /// </summary>
 internal static class FamilyMessages
 {
-    /// <summary>Null for a finding of another kind.</summary>
-    /// <param name="names">The first tasks of the finding, as a list for the body of the message.</param>
-    public static Message? Of(Finding found, Wording names, Zone zone) => found.Kind switch
-    {
-        FindingKinds.RunsRetrying => OfRetrying(found, zone),
-        FindingKinds.RunsWaiting => OfWaiting(found, names),
-        FindingKinds.QueueBacklog => BacklogMessages.Of(found, zone),
-        FindingKinds.RunsPaused => OfPaused(found, names, zone),
-        FindingKinds.RunsExpired => OfExpired(found, names),
-        FindingKinds.RetryFailed => OfFailedRetry(found, names),
-        FindingKinds.FailuresDropped => OfDropped(found, names, zone),
-        _ => null,
-    };
-
-    /// <summary>The title when a finding ends. It claims no success: the runs may have failed for good.</summary>
-    public static Wording TitleOfEnd(Finding found)
-    {
-        var (english, chinese) = found.Kind switch
-        {
-            FindingKinds.RunsWaiting => ("are no longer late", "已不再迟到"),
-            FindingKinds.RunsPaused => ("no longer wait in a pause", "已不再因暂停而等待"),
-            FindingKinds.RunsExpired => ("that expired were dismissed, sent or removed", "过期后已被忽略、补发或移除"),
-            _ => ("are no longer retrying", "已不在重试"),
-        };
-        return new($"Runs of {NameOf(found).English} {english}", $"{NameOf(found).Chinese}的执行{chinese}");
-    }
+    /// <summary>The title when a finding ends. It must claim no success: the runs may have failed for good.</summary>
+    public static Wording TitleOfEnd(Finding found, string english, string chinese) =>
+        new($"Runs of {NameOf(found).English} {english}", $"{NameOf(found).Chinese}的执行{chinese}");
 
     /// <summary>
     /// If all failures have one cause, the latest is the example. It also has the advice, unless all may be retried at
@@ -101,7 +78,7 @@ internal static class FamilyMessages
             + (found.Count == 1 ? single : several),
         $"{NameOf(found).Chinese}的 {found.Count} 次执行{chinese}");
 
-    private static Message OfRetrying(Finding found, Zone zone)
+    public static Message OfRetrying(Finding found, Zone zone)
     {
         const string Command = "xcron runs --status retrying";
         var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
@@ -155,8 +132,9 @@ internal static class FamilyMessages
             : new($"The last attempt at {endpoint} failed: {error}.", $"对 {endpoint} 的最近一次尝试失败：{inChinese}。");
     }
 
-    private static Message OfWaiting(Finding found, Wording names)
+    public static Message OfWaiting(Finding found, Zone zone)
     {
+        var names = FindingMessages.NamesOf(found);
         var message =
             new Message(TitleOf(found, "is late, and not sent yet", "are late, and not sent yet", "已迟到，尚未发出"), names);
         var endpoint = PlainText.Of(found.Endpoint ?? "");
@@ -173,8 +151,9 @@ internal static class FamilyMessages
                 "所在节点追上进度后就会发送。xcron 的运维人员可以在 runs_late 中看到原因。");
     }
 
-    private static Message OfPaused(Finding found, Wording names, Zone zone)
+    public static Message OfPaused(Finding found, Zone zone)
     {
+        var names = FindingMessages.NamesOf(found);
         if (found.Detail == Findings.OfQueue)
         {
             return new Message(TitleOf(found, "waits in a paused queue", "wait in a paused queue", "在已暂停的队列中等待"), names)
@@ -247,8 +226,9 @@ internal static class FamilyMessages
         return (NextActions.Resume, new("Resume them when their service is ready.", "服务就绪后请恢复这些任务。"), resume);
     }
 
-    private static Message OfExpired(Finding found, Wording names)
+    public static Message OfExpired(Finding found, Zone zone)
     {
+        var names = FindingMessages.NamesOf(found);
         var title = TitleOf(found, "has expired at its deadline", "have expired at their deadline", "错过了最晚开始时间");
         var run = found.Run is null ? null : RunMessages.Of(found.Run);
         var body = Wording.Sentences(BacklogMessages.OfMissed(found), run?.Body ?? names);
@@ -259,8 +239,9 @@ internal static class FamilyMessages
             found.Rest ? "xcron runs --status skipped" : LookAt(found, TaskWords.Expired));
     }
 
-    private static Message OfFailedRetry(Finding found, Wording names)
+    public static Message OfFailedRetry(Finding found, Zone zone)
     {
+        var names = FindingMessages.NamesOf(found);
         var run = found.Run is null ? null : RunMessages.Of(found.Run);
         var title = TitleOf(
             found, "was dismissed, and its retry has failed", "were dismissed, and their retries have failed",
@@ -274,8 +255,9 @@ internal static class FamilyMessages
                 found.Run?.Next?.Command ?? "xcron runs --status dismissed");
     }
 
-    private static Message OfDropped(Finding found, Wording names, Zone zone)
+    public static Message OfDropped(Finding found, Zone zone)
     {
+        var names = FindingMessages.NamesOf(found);
         var last = InWords.TimeInZone(found.Until!.Value.UnixMs, zone);
         var least = found.More ? new("At least ", "至少 ") : Wording.None;
         return new Message(

@@ -1,9 +1,8 @@
-using System.Globalization;
 using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.StatusMessages;
 
-/// <summary>Builds and joins findings: the problems and notices that status lists.</summary>
+/// <summary>The limits of findings, and the fixed values of their field detail.</summary>
 internal static class Findings
 {
     /// <summary>Status names this many items of a kind, and this many tasks in an item.</summary>
@@ -44,20 +43,16 @@ internal static class Findings
     /// <summary>The detail of member_gone and node_down for a node that nobody should remove yet.</summary>
     public const string HoldsLostChanges = "it may hold changes that the cluster has lost";
 
-    /// <summary>The detail of the incident settings_differ for a node that is keys_missing in status.</summary>
+    /// <summary>The detail of keys_missing, which its alert has too.</summary>
     public const string NoKeys = "[auth] api_keys or [auth.oidc], which it lacks";
 
-    private const decimal MaxClockOffsetSeconds = 1;
+    /// <summary>The detail of an incident that has ended because its node was removed.</summary>
+    public const string Removed = "is no longer a member";
 
     /// <summary>
     /// Whether another alert is due: the count is at least 20, and ten times the count that the last alert has told.
     /// </summary>
     public static bool IsMuchWorse(long count, long told) => count >= Math.Max(20, 10 * told);
-
-    /// <summary>Whether the finding counts runs whose work is not done, or may not be.</summary>
-    public static bool IsOfUndoneRuns(this Finding found) =>
-        found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
-            or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog || found.EndsAfterADay();
 
     /// <summary>
     /// Whether the error of a link is about certificates or TLS. The error is a text of xcron, .NET or OpenSSL, so only
@@ -67,19 +62,12 @@ internal static class Findings
         && (error.Contains("certificate", StringComparison.Ordinal) || error.Contains("TLS", StringComparison.Ordinal));
 
     /// <summary>
-    /// Whether the finding simply expires. Its end says nothing about the work, so it is no news. Only an incident that
-    /// 0.10 has stored can have the kind response_cut_off.
-    /// </summary>
-    public static bool EndsAfterADay(this Finding found) =>
-        found.Kind is FindingKinds.RetryFailed or "response_cut_off";
-
-    /// <summary>
     /// Returns the first <see cref="MaxOfKind"/> items, and one more item that counts the rest. For example, 25 items
     /// with one task each and a count of 30 become 20 items and a rest of 10. <paramref name="count"/> is the number of
     /// all tasks or runs, including those without an item. The rest gets CausedBy, and so is no problem of its own,
     /// only if other problems cause everything that it counts.
     /// </summary>
-    public static Finding[] NameFirst(string kind, Finding[] items, long count)
+    public static Finding[] NameFirst(ProblemKind kind, Finding[] items, long count)
     {
         Finding[] named = [.. items.Where(static found => !found.Rest).Take(MaxOfKind)];
         Finding[] others = [.. items.Except<Finding>(named, ReferenceEqualityComparer.Instance)];
@@ -88,85 +76,13 @@ internal static class Findings
         return left <= 0 ? named :
         [
             .. named,
-            new()
+            kind.About() with
             {
-                Kind = kind,
                 Rest = true,
                 Count = left,
                 Tasks = [.. others.SelectMany(static found => found.Tasks?.Take(1) ?? [])],
                 CausedBy = areAllCaused ? others[0].CausedBy : null,
             },
         ];
-    }
-
-    public static IEnumerable<Finding> OfNodes(ClusterResponse? cluster)
-    {
-        foreach (var member in cluster?.Members ?? [])
-        {
-            var offset = Math.Abs(member.ClockOffset ?? 0);
-            if (!member.Up)
-                yield return new() { Kind = FindingKinds.NodeDown, Name = member.Host, Since = member.Since };
-            if (member.Stranger is { } stranger)
-                yield return new() { Kind = FindingKinds.Stranger, Name = member.Host, Detail = stranger };
-            if (member.SecondCluster is { } advice)
-                yield return new() { Kind = FindingKinds.SecondCluster, Name = member.Host, Detail = advice };
-            if (member.NotReady is { } cause && cause != member.SecondCluster)
-                yield return new() { Kind = FindingKinds.NodeNotReady, Name = member.Host, Detail = cause };
-            if (offset - member.ClockOffsetError > MaxClockOffsetSeconds)
-            {
-                var seconds = offset.ToString("0.#", CultureInfo.InvariantCulture);
-                yield return new() { Kind = FindingKinds.ClockWrong, Name = member.Host, Detail = seconds };
-            }
-        }
-
-        // The first of the two directions stands for both. Only the node that refuses a certificate knows why it fails.
-        foreach (var link in (cluster?.BrokenLinks ?? []).OrderByDescending(static link => IsTlsError(link.Error)))
-        {
-            yield return new Finding
-            {
-                Kind = FindingKinds.LinkBroken, Name = link.From, Peer = link.To, Detail = link.Error,
-            };
-        }
-    }
-
-    public static IEnumerable<Finding> OfQueues(IEnumerable<QueueResponse> queues) =>
-        from queue in queues
-        where queue.Paused
-        select new Finding { Kind = FindingKinds.QueuePaused, Name = queue.Name, Count = queue.Waiting };
-
-    public static Finding[] OfHeld(IEnumerable<HeldTask> held) => Of(
-        FindingKinds.TasksHeldBack,
-        [
-            .. from task in held
-               select new FoundTask { TaskId = task.TaskId, Name = task.Name, Title = task.Title, Since = task.Since },
-        ]);
-
-    /// <summary>Empty if there are no tasks.</summary>
-    public static Finding[] Of(string kind, FoundTask[] tasks, bool hasMore = false) =>
-        tasks.Length == 0 ? [] : [new() { Kind = kind, Count = tasks.Length, More = hasMore, Tasks = tasks }];
-
-    /// <summary>Joins the findings. An incident is left out if another finding already shows it.</summary>
-    public static Finding[] Join(IEnumerable<Finding> ofNodes, IEnumerable<Finding> incidents, Finding[] ofTasks)
-    {
-        Finding[] open = [.. incidents];
-        Finding[] nodes = [.. ofNodes.Select(node => HoldsLost(node) ? node with { Detail = HoldsLostChanges } : node)];
-        return [.. nodes, .. open.Where(incident => !IsShown(incident)), .. ofTasks];
-
-        // Whether a node that is down may hold changes that the cluster has lost. A stopped node cannot say that
-        // itself, so only its incident member_gone still has this detail.
-        bool HoldsLost(Finding node) => node.Kind == FindingKinds.NodeDown && Array.Exists(
-            open, one => one is { Kind: FindingKinds.MemberGone, Detail: HoldsLostChanges } && one.Name == node.Name);
-
-        bool IsShown(Finding incident) => incident.Kind switch
-        {
-            "task_failing" => Has(FindingKinds.TasksFailing),
-            "runs_outstanding" => Has(FindingKinds.RunsOutstanding),
-            "more_failing" => Has(FindingKinds.TasksFailing) || Has(FindingKinds.RunsOutstanding),
-            FindingKinds.MemberGone =>
-                nodes.Any(node => node.Kind == FindingKinds.NodeDown && node.Name == incident.Name),
-            _ => false,
-        };
-
-        bool Has(string kind) => Array.Exists(ofTasks, found => found.Kind == kind);
     }
 }

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
@@ -86,18 +87,18 @@ internal sealed class AlertFormatTests
     public void In_Chinese_only_names_and_errors_stay_as_they_are()
     {
         var options = new AlertOptions { Language = Language.Chinese, Env = "1" };
-        var details = new Dictionary<IncidentKind, string>
+        var findings = new Dictionary<IncidentKind, string>
         {
-            [IncidentKind.RunsLate] = NodeDetector.LateDetail(TimeSpan.FromSeconds(75)),
-            [IncidentKind.DiskNearlyFull] = NodeDetector.DiskDetail(0.075),
+            [IncidentKind.RunsLate] = """{"seconds":75}""",
+            [IncidentKind.DiskNearlyFull] = """{"percent":7.5}""",
         };
         var incidents = Enum.GetValues<IncidentKind>().Where(static kind => kind is not (0 or IncidentKind.Finding))
             .Select(kind => new Incident
         {
-            Kind = kind, Opened = 1, Count = 2, Name = "10.0.0.1", Detail = details.GetValueOrDefault(kind, ""),
+            Kind = kind, Opened = 1, Count = 2, Name = "10.0.0.1", Finding = findings.GetValueOrDefault(kind, ""),
         }).ToArray();
         var ended = incidents.Where(static one => one.Kind != IncidentKind.MoreFailing).Select(static one =>
-            new Incident(one) { Closed = 2, Detail = one.Kind == IncidentKind.MemberGone ? NodeDetector.Removed : "" });
+            new Incident(one) { Closed = 2, Detail = one.Kind == IncidentKind.MemberGone ? Findings.Removed : "" });
 
         AlertMessage[] messages =
         [

@@ -135,7 +135,7 @@ internal sealed class AlertTurnsTests
             var watch =
                 new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock);
             var heartbeat = new Heartbeat(
-                options, tasks, replica, self, new SetFigures(), (_, _) => HearAsync(node), _clock, logger);
+                options, tasks, replica, self, new SetCluster(), (_, _) => HearAsync(node), _clock, logger);
             _loops.Add((node, watch.TurnAsync));
             _loops.Add((node, new Reminders(tasks, replica, self, options, _clock).TurnAsync));
             _loops.Add((node, () => heartbeat.TurnAsync(CancellationToken.None)));

@@ -184,7 +184,7 @@ internal sealed class DebtAlertTests : IDisposable
         List<long> seconds = [];
         var options = new AlertOptions { HeartbeatUrl = "https://watch.test/ping" };
         var heartbeat = new Heartbeat(
-            options, _world.Tasks, _world.Proposer, _world.Self, new SetFigures(), Send, _world.Clock,
+            options, _world.Tasks, _world.Proposer, _world.Self, new SetCluster(), Send, _world.Clock,
             NullLogger.Instance);
         await ListAddressesAsync(options);
 

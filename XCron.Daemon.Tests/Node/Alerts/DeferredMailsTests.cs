@@ -42,11 +42,7 @@ internal sealed class DeferredMailsTests
         using var stopping = new CancellationTokenSource();
         var (clock, log, looks) = (new SkippingClock(), new MemoryLog(), 0);
         var retried = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var figures = new SetFigures
-        {
-            OnCheck = () => Interlocked.Increment(ref looks),
-            Members = [new MemberHealth(new(1), "a:1", IsUp: true)],
-        };
+        var figures = new SetCluster(new(1)) { OnCheck = () => Interlocked.Increment(ref looks) };
         Assert.That(AlertAddress.TryParse("smtp://mail.test?from=x@a.test&to=full@a.test,ops@a.test", out var address));
         var self = new OwnerSession(new(1), 1);
         log.AssignAll(self);

@@ -31,7 +31,7 @@ internal sealed class HistoryFaultTests : IDisposable
         {
             person.Execute("BEGIN EXCLUSIVE");
             await node.WorkAsync(11, 20);
-            await node.ExpectAsync(Numbers(1, 20), isWhole: true, FindingKinds.HistoryFailing);
+            await node.ExpectAsync(Numbers(1, 20), isWhole: true, "history_failing");
         }
 
         await node.TurnAsync();
@@ -63,7 +63,7 @@ internal sealed class HistoryFaultTests : IDisposable
         node.Apply(1, 13_000, message: new string('x', 1000));
         await node.TurnAsync();
 
-        Assert.That(node.Trouble, Is.EqualTo(FindingKinds.HistoryGap));
+        Assert.That(node.Trouble, Is.EqualTo("history_gap"));
     }
 
     [Test]
@@ -76,7 +76,7 @@ internal sealed class HistoryFaultTests : IDisposable
             node = restarts ? await RestartAsync() : node;
             await node.TurnAsync();
             await node.ExpectAsync(
-                [.. Numbers(1, 30), .. Numbers(61, 90)], isWhole: false, restarts ? FindingKinds.HistoryFailing : null);
+                [.. Numbers(1, 30), .. Numbers(61, 90)], isWhole: false, restarts ? "history_failing" : null);
         }
 
         await node.TurnAsync();
@@ -94,7 +94,7 @@ internal sealed class HistoryFaultTests : IDisposable
 
         var first = await node.ReadAsync();
         await node.TurnAsync();
-        await node.ExpectAsync([.. Numbers(1, 30), .. Numbers(61, 90)], isWhole: false, FindingKinds.HistoryGap);
+        await node.ExpectAsync([.. Numbers(1, 30), .. Numbers(61, 90)], isWhole: false, "history_gap");
         using var memory = new MemoryHistoryStore();
         node.Peers.Add(new HistoryNode(memory, _clock, Options));
         await node.Peers[0]!.WorkAsync(1, 90);
@@ -112,7 +112,7 @@ internal sealed class HistoryFaultTests : IDisposable
         _folder.Delete(recursive: true);
         await node.WorkAsync(91, 100);
 
-        await node.ExpectAsync(Numbers(91, 100), isWhole: false, FindingKinds.HistoryGap);
+        await node.ExpectAsync(Numbers(91, 100), isWhole: false, "history_gap");
     }
 
     [Test]
@@ -135,7 +135,7 @@ internal sealed class HistoryFaultTests : IDisposable
 
         store.IsFull = static () => true;
         await node.WorkAsync(11, 12_000);
-        await node.ExpectAsync(Numbers(1, 10), isWhole: false, FindingKinds.HistoryFailing);
+        await node.ExpectAsync(Numbers(1, 10), isWhole: false, "history_failing");
         store.IsFull = static () => false;
         await node.TurnAsync();
 
@@ -151,7 +151,7 @@ internal sealed class HistoryFaultTests : IDisposable
         await node.WorkAsync(1, 5000);
 
         Assert.That(store.MeasureDisk().FreeBytes, Is.GreaterThan(120_000));
-        Assert.That((store.Rows.Last().TaskId, node.Trouble), Is.EqualTo((5000, FindingKinds.HistoryFailing)));
+        Assert.That((store.Rows.Last().TaskId, node.Trouble), Is.EqualTo((5000, "history_failing")));
     }
 
     [Test]

@@ -84,7 +84,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         node.Apply(6, 8, term: 3);
         await node.TurnAsync();
 
-        await node.ExpectAsync(Numbers(6, 8), isWhole: false, FindingKinds.HistoryGap);
+        await node.ExpectAsync(Numbers(6, 8), isWhole: false, "history_gap");
     }
 
     [Test]
@@ -111,7 +111,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         await other.TurnAsync();
         other.Apply((Last / 2) + 1, Last, message: message);
         var (rows, isWhole) = await node.ReadAsync();
-        Assert.That((rows.Count < Last, isWhole, node.Trouble), Is.EqualTo((true, false, FindingKinds.HistoryGap)));
+        Assert.That((rows.Count < Last, isWhole, node.Trouble), Is.EqualTo((true, false, "history_gap")));
 
         node.Peers.Add(other);
         await node.Copier.TurnAsync(default);
@@ -129,7 +129,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
 
         node.Restore(100);
 
-        Assert.That(node.Trouble, Is.EqualTo(FindingKinds.HistoryCopying));
+        Assert.That(node.Trouble, Is.EqualTo("history_copying"));
     }
 
     [Test]
@@ -144,7 +144,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         node.Peers.AddRange([late, null]);
 
         await node.Copier.TurnAsync(default);
-        await node.ExpectAsync(Numbers(61, 120), isWhole: false, FindingKinds.HistoryCopying);
+        await node.ExpectAsync(Numbers(61, 120), isWhole: false, "history_copying");
         node.Peers[1] = first;
         await node.Copier.TurnAsync(default);
 
@@ -266,7 +266,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         var (rows, isWhole) = await node.ReadAsync();
         Assert.That(rows.Select(static row => row.TaskId), Is.EqualTo(Numbers(80_001 - rows.Count, 80_000)));
         Assert.That((rows.Count > 10_000, isWhole, node.Trouble),
-            Is.EqualTo((true, false, FindingKinds.HistoryShort)));
+            Is.EqualTo((true, false, "history_short")));
     }
 
     [Test]
@@ -295,7 +295,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
 
         // Only whole files expire, so two nodes can differ by one of the seven that a full history has.
         Assert.That(copied, Is.AtLeast(kept * 6 / 7), $"of {kept}");
-        Assert.That((string?[])[node.Trouble, full.Trouble], Is.All.EqualTo(FindingKinds.HistoryShort));
+        Assert.That((string?[])[node.Trouble, full.Trouble], Is.All.EqualTo("history_short"));
         Assert.That(node.Writer.Reach, Is.LessThan(TimeSpan.FromSeconds(turns * 10)));
     }
 
@@ -306,7 +306,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
 
         await node.WorkAsync(1, 10);
 
-        Assert.That(node.Trouble, Is.EqualTo(FindingKinds.HistoryShort));
+        Assert.That(node.Trouble, Is.EqualTo("history_short"));
     }
 
     [TestCase("ER/7", ExpectedResult = 11)]

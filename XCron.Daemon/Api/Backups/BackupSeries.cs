@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.BackupStores;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Platform;
 using XCron.Daemon.State.Tables;
 

@@ -3,6 +3,7 @@ using XCron.Daemon.BackupStores;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Backups;
 
@@ -70,7 +71,7 @@ internal sealed class LossWatch(
     /// </summary>
     private LostBackup[] Reported =>
     [
-        .. tasks.OpenIncidents.FindingsOf(FindingKinds.DataLost)
+        .. tasks.OpenIncidents.FindingsOf(ClusterProblems.DataLost)
             .Select(static found => new LostBackup(
                 Cluster: found.Name!, Location: found.Detail!, Time: found.Until!.Value)),
     ];

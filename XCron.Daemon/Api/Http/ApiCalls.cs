@@ -8,7 +8,6 @@ using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Queues;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Runs;
-using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Contract;
@@ -447,8 +446,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(
                 StatusOperation.Parameters,
-                static scope => new StatusOperation(
-                    scope.State, scope.Settings, scope.Parts.Runs, scope.Parts.Cluster, scope.Parts.Sender)),
+                static scope => new StatusOperation(scope.State, scope.Parts.Problems, scope.Parts.Cluster)),
             ServesPrefix = true,
         });
 
@@ -496,7 +494,7 @@ internal static class ApiCalls
             Binding = Pipeline.Get(
                 ListAlertsOperation.Parameters,
                 static scope => new ListAlertsOperation(
-                    scope.State, scope.Settings, scope.Parts.Sender, scope.Parts.Runs, scope.Parts.Cluster)),
+                    scope.State, scope.Parts.Problems, scope.Parts.Sender, scope.Parts.Cluster)),
             Codes = [ApiCode.NoLeader],
         });
 

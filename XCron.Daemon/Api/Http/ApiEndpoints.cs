@@ -6,6 +6,7 @@ using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.Text.Errors;
 
@@ -178,7 +179,7 @@ internal sealed class ApiEndpoints
     private Dictionary<string, Route> RoutesOf(NamePrefix prefix)
     {
         var (state, runs) = TeamAccess.Limit(_parts.State, _parts.Runs, prefix);
-        return RoutesOn(_parts with { State = state, Runs = runs });
+        return RoutesOn(_parts with { State = state, Runs = runs, Problems = _parts.Problems.For(prefix) });
     }
 
     /// <summary>

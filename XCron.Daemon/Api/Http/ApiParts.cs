@@ -8,6 +8,7 @@ using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Problems;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -29,6 +30,8 @@ internal sealed record ApiParts
     public HistoryReader? PastRuns { get; init; }
 
     public required IClusterView Cluster { get; init; }
+
+    public required ProblemScope Problems { get; init; }
 
     public required ChangeMembers ChangeMembers { get; init; }
 

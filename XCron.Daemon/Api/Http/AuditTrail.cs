@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Overview;
 
 namespace XCron.Daemon.Api.Http;
 

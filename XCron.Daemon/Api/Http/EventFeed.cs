@@ -312,7 +312,7 @@ internal sealed class EventFeed(
     private static string SummaryOf(ClusterFigures cluster) =>
         $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(' ', cluster.Members.Select(
             static member => $"{member.Id} {member.Host} {member.Role} {member.IsUp} {member.IsDrained} "
-                + $"{member.NotReady is null} {member.OddSettings.Count}"));
+                + $"{member.NotReady is null} {member.OddSettings?.Count ?? 0}"));
 
     private static void Write(ArrayBufferWriter<byte> message, string name, object data)
     {

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;

@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;

@@ -61,9 +61,3 @@ internal sealed class PrefixGuard(NamePrefix prefix)
     private bool IsNewAndOutside(ReadOnlySpan<byte> name, ReadOnlySpan<byte> before) =>
         !name.IsEmpty && !Prefix.Covers(name) && !name.SequenceEqual(before);
 }
-
-/// <summary>A key with a prefix has asked for something that it may not do. Nothing was written.</summary>
-internal sealed class OutsidePrefixException(ApiError error) : InvalidOperationException(error.Message)
-{
-    public ApiError Error => error;
-}

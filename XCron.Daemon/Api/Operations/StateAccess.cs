@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
@@ -32,6 +33,11 @@ internal sealed record StateAccess
     public TaskAccount AccountOf(TaskRecord task) => Tasks.AccountOf(task);
 
     public RepairCheck CheckOf(TaskRecord task) => new(Tasks, AccountOf(task), NowMs);
+
+    public IEnumerable<TaskQueue> AllQueues() => VisibleQueues.Of(Tasks, Guard?.Prefix, NowMs);
+
+    public TaskQueue? FindQueue(string name) =>
+        Guard is null ? Tasks.Queues.Find(name) : AllQueues().FirstOrDefault(queue => queue.Name == name);
 
     /// <summary>Whether a response may mention this task, to which another task or a calendar refers.</summary>
     public bool Shows(TaskId task) => Guard is null || Tasks.Find(task) is not null;

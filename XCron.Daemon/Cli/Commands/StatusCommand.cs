@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -35,7 +36,7 @@ internal static class StatusCommand
         return problems switch
         {
             [] => ExitCode.Ok,
-            [{ Kind: FindingKinds.NoLeader }, ..] => ExitCode.Unavailable,
+            [var first, ..] when first.Is(ClusterProblems.NoLeader) => ExitCode.Unavailable,
             _ => health.HasLeader ? ExitCode.Failed : ExitCode.Unavailable,
         };
     }
@@ -76,7 +77,7 @@ internal static class StatusCommand
             return [(" ", Styled.Dim($"As a result: {title}"))];
 
         // The title gets the time here, except for an outage.
-        var needsTime = found is { Parts: not null, Kind: not FindingKinds.Outage };
+        var needsTime = found.Parts is not null && !ProblemKinds.Of(found).IsPast;
         var since = found.Since is { } began && needsTime ? $", since {cli.Times.ShortWithOffset(began)}" : "";
 
         var next = found.Next?.Command is { } command ? $"Next: {cli.WithProgramName(command)}" : null;

@@ -8,7 +8,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// The alerts of this node: a notifier for each address, the watches, the heartbeat, and test messages.
+/// The alerts of this node: a notifier for each address, reminders, the heartbeat, and test messages.
 /// </summary>
 internal sealed class AlertLoop
 {
@@ -22,16 +22,12 @@ internal sealed class AlertLoop
     private readonly DeferredMails _deferredMails;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly ProblemWatch _nodes;
     private readonly AddressWatch _addresses;
-    private readonly ProblemWatch _calendars;
-    private readonly ProblemWatch _memory;
-    private readonly ProblemWatch _problems;
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
     private readonly Heartbeat _heartbeat;
     private readonly Func<AlertAddress, Notifier> _notifierOf;
-    private readonly INodeFigures _figures;
+    private readonly IClusterHealth _cluster;
     private readonly Lock _testsLock = new();
     private readonly Dictionary<Uri, Queue<long>> _tests = [];
 
@@ -47,7 +43,7 @@ internal sealed class AlertLoop
         IReplica replica,
         OwnerSession self,
         AlertOptions options,
-        INodeFigures figures,
+        IClusterHealth cluster,
         Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
         TimeProvider time,
         ILogger logger)
@@ -56,19 +52,11 @@ internal sealed class AlertLoop
         _deferredMails = new(send, time);
         _time = time;
         _logger = logger;
-        _figures = figures;
-        _addresses = new AddressWatch(tasks, replica, self, options, IsMember, time);
-        _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
-        _calendars = new(new CalendarDetector(tasks, self, options, time), tasks, replica, time);
-        _memory = new(new MemoryDetector(tasks, self, () => figures.TaskMemoryLimitBytes), tasks, replica, time);
-        var findings = new FindingDetector(tasks, self, options, figures.FindProblems, time)
-        {
-            SilentMembers = new(tasks, figures),
-        };
-        _problems = new(findings, tasks, replica, time);
+        _cluster = cluster;
+        _addresses = new AddressWatch(tasks, replica, self, options, cluster.IsMember, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
-        _heartbeat = new Heartbeat(options, tasks, replica, self, figures, send, time, logger);
+        _heartbeat = new Heartbeat(options, tasks, replica, self, cluster, send, time, logger);
         _notifierOf = to => new Notifier(
             to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
     }
@@ -95,12 +83,7 @@ internal sealed class AlertLoop
 
     /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
-        // A node reports its own problems even while its state is stale, so this job has no IfUpToDate.
-        Guard("Watching the nodes").RepeatAsync(_nodes.TurnAsync, interval, stopping),
         Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
-        Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
-        Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
-        Guard("Watching the problems").RepeatAsync(IfUpToDate(_problems.TurnAsync), 2 * interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
         Guard("Sending deferred mails").RepeatAsync(
@@ -193,9 +176,7 @@ internal sealed class AlertLoop
     /// Skips a job while the state of this node can be stale. Such a node may believe that a job is still its own after
     /// another node has taken it over, and its commands could still reach the log.
     /// </summary>
-    private Func<Task> IfUpToDate(Func<Task> turn) => () => _figures.IsUpToDate ? turn() : Task.CompletedTask;
-
-    private bool IsMember(NodeId node) => _figures.ReadMembers().Any(member => member.Id == node);
+    private Func<Task> IfUpToDate(Func<Task> turn) => () => _cluster.IsUpToDate ? turn() : Task.CompletedTask;
 
     private TurnGuard Guard(string job) => new(job, _time, _logger);
 }

@@ -91,18 +91,17 @@ internal sealed class AlertMessage
         _ when News.UnsteadyOf(incident) is { } news => DetailsOf(incident)!.ToMessage(news),
         _ when DetailsOf(incident) is { } task => task.ToMessage(News.IsNew(incident), waiters ?? []),
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
-        _ when IsOver(incident) =>
-            AlertMessages.OfEnd(incident.ToFinding(), incident.Detail == NodeDetector.Removed, _options.Zone),
+        _ when IsOver(incident) => FindingMessages.OfEnd(incident.ToFinding(), _options.Zone),
         _ => FindingMessages.Of(FindingOf(incident), _options.Zone),
     };
 
-    /// <summary>An incident as it is now. The sender of a reminder does not know how late another node is.</summary>
+    /// <summary>What an incident has reported. The sender of a reminder does not know how late a node is now.</summary>
     public Finding FindingOf(Incident incident)
     {
         var found = incident.ToFinding();
-        if (incident.Kind == IncidentKind.RunsLate && IsReminder(incident))
-            return found with { Detail = null };
-        return _tasks is null ? found : EndingCalendars.Describe(found, _tasks, _nowMs);
+        return incident.Kind == IncidentKind.RunsLate && IsReminder(incident)
+            ? found with { Detail = null, Seconds = null }
+            : found;
     }
 
     /// <summary>Whether the address has received this open incident before.</summary>
@@ -123,7 +122,7 @@ internal sealed class AlertMessage
         var listed = Incidents.Take(MaxListedInShort).Select(static incident =>
             incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing or IncidentKind.NodeCannotReach
                 or IncidentKind.BackupFailing or IncidentKind.MemoryNearlyFull
-                ? new Incident(incident) { Detail = "", WorkDetail = "", Answer = "" }
+                ? new Incident(incident) { Detail = "", WorkDetail = "", Answer = "", Finding = "" }
                 : incident);
         return [Form([.. listed], Summary), Form([], Say(AlertMessages.Refused))];
 

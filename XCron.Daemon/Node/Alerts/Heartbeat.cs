@@ -16,7 +16,7 @@ internal sealed class Heartbeat(
     ITaskReader tasks,
     IReplica replica,
     OwnerSession self,
-    INodeFigures figures,
+    IClusterHealth cluster,
     Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
     TimeProvider time,
     ILogger logger)
@@ -56,7 +56,7 @@ internal sealed class Heartbeat(
             return;
 
         // An empty cluster beside the backups of a lost cluster must not send the heartbeat of the lost cluster.
-        if (figures.MayHaveLostData)
+        if (cluster.MayHaveLostData)
             return;
 
         var canWrite = await replica.ProposeAsync(TaskCommands.EncodeProbe()) is ProposeOutcome.Applied;

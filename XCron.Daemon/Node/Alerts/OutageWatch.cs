@@ -6,6 +6,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Raft;
 
 namespace XCron.Daemon.Node.Alerts;
@@ -25,7 +26,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// <param name="settled">Completes when the time can be trusted.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class OutageWatch(
-    ITaskReader tasks, IReplica replica, IClusterWrites cluster, Task settled, TimeProvider time)
+    ITaskReader tasks, IReplica replica, IClusterHealth cluster, Task settled, TimeProvider time)
     : IStateObserver
 {
     private const long MinGapMs = 60_000;
@@ -143,8 +144,12 @@ internal sealed class OutageWatch(
 
     private static bool IsInLimitedQueue(TaskRecord task) => task.Queue is { Limits.AreNone: false };
 
-    private async Task<bool> TryReportAsync(Finding outage) => IsReported(outage)
-        || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied;
+    private async Task<bool> TryReportAsync(Finding outage)
+    {
+        var key = StoredFindings.KeyOf(outage, share: "");
+        var report = StoredFindings.EncodeReport(outage, key, share: "", tasks.Version, NowMs);
+        return IsReported(outage) || await replica.ProposeAsync(report) is ProposeOutcome.Applied;
+    }
 
     /// <summary>False for an old renewal that this node applies while it catches up.</summary>
     private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;
@@ -157,10 +162,9 @@ internal sealed class OutageWatch(
     {
         if (cluster.FindWritesFailingOnMost() is var (firstMs, lastMs) && lastMs - firstMs >= MinGapMs)
         {
-            var soFar = new Finding
+            var soFar = ClusterProblems.Outage.About(detail: ClusterProblems.WritesFailing.Name) with
             {
-                Kind = FindingKinds.Outage, Detail = FindingKinds.WritesFailing, Since = new(firstMs),
-                Until = new(lastMs),
+                Since = new(firstMs), Until = new(lastMs),
             };
             _failing = (soFar, time.GetTimestamp());
         }
@@ -180,7 +184,7 @@ internal sealed class OutageWatch(
     {
         var fromMs = outage.Since!.Value.UnixMs;
         var toMs = outage.Until!.Value.UnixMs;
-        var knownMs = tasks.OpenIncidents.FindingsOf(FindingKinds.Outage).Sum(known =>
+        var knownMs = tasks.OpenIncidents.FindingsOf(ClusterProblems.Outage).Sum(known =>
             Math.Max(0, Math.Min(toMs, known.Until!.Value.UnixMs) - Math.Max(fromMs, known.Since!.Value.UnixMs)));
         return toMs - fromMs - knownMs < MinGapMs;
     }
@@ -219,7 +223,7 @@ internal sealed class OutageWatch(
         var fromMs = gap.IsExact ? gap.FromMs : firstMs;
         return gap.ToMs - fromMs < gap.MinMs
             ? null
-            : new() { Kind = FindingKinds.Outage, Since = new(fromMs), Until = new(gap.ToMs), Count = count };
+            : ClusterProblems.Outage.About() with { Since = new(fromMs), Until = new(gap.ToMs), Count = count };
     }
 
     /// <param name="FromMs">The last sign of life before the gap. 0 if the log has none.</param>

@@ -69,7 +69,7 @@ internal sealed class Reminders(
     private bool CanEnd(Incident incident)
     {
         if (incident.Kind != IncidentKind.TaskFailing)
-            return incident.ToFinding().Kind != FindingKinds.Outage;
+            return !ProblemKinds.Of(incident.ToFinding()).IsPast;
 
         var task = tasks.Find(new TaskId((long)incident.Subject));
         if (task is null || TaskIncidents.FailsQuietly(task))

@@ -35,8 +35,10 @@ internal static class WebhookFormat
             json.WriteBoolean("dismissed"u8, true);
         if (message.IsReminder(incident))
             json.WriteBoolean("reminder"u8, true);
-        json.WriteString("since"u8, CallbackRequest.UnixSeconds(incident.BeganMs));
-        if (AlertMessage.IsOver(incident))
+        json.WriteString("since"u8, CallbackRequest.UnixSeconds(found.Since!.Value.UnixMs));
+        if (ProblemKinds.Of(found).IsPast)
+            json.WriteString("until"u8, CallbackRequest.UnixSeconds(found.Until!.Value.UnixMs));
+        else if (AlertMessage.IsOver(incident))
             json.WriteString("until"u8, CallbackRequest.UnixSeconds(incident.EndedMs));
         json.WriteString("name"u8, found.Name ?? "");
         var details = message.DetailsOf(incident);
@@ -49,10 +51,10 @@ internal static class WebhookFormat
             json.WriteString("command"u8, command);
         if (details is not null)
             WriteTask(json, incident, details);
-        if (found.IsOfUndoneRuns() || found.Kind == FindingKinds.QueuePaused)
+        if (ProblemKinds.Of(found).CountsRuns)
             json.WriteNumber("count"u8, found.Count);
-        if (found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsWaiting)
-            json.WriteString("endpoint"u8, found.Endpoint ?? "");
+        if (found.Endpoint is not null)
+            json.WriteString("endpoint"u8, found.Endpoint);
         if (incident.Outstanding > 0)
             json.WriteNumber("outstanding"u8, incident.Outstanding);
         if (incident.Count > 0)

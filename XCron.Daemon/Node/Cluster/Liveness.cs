@@ -76,7 +76,7 @@ internal sealed class Liveness(
         var now = time.GetUtcNow();
         var trip = TimeSpan.FromMilliseconds(Math.Max(session.LastRenewal.SlowestMs, lease.SlowestMs));
         var otherClock = DateTimeOffset.FromUnixTimeMilliseconds(session.LastRenewal.NowMs);
-        var heard = new HeardSession(session, time.GetTimestamp(), now)
+        var heard = new HeardSession(session, time.GetTimestamp())
         {
             // SlowestMs is 0 until the other node has timed a renewal of its own. The trip is unknown until then.
             ClockOffset = session.LastRenewal.SlowestMs > 0 && lease.MaySend ? otherClock + (trip / 2) - now : null,
@@ -186,8 +186,7 @@ internal sealed class Liveness(
 /// <summary>The last renewal of a session that this process applied.</summary>
 /// <param name="Session">The session with the content of that renewal.</param>
 /// <param name="Timestamp">When this process applied it, by the monotonic clock.</param>
-/// <param name="At">The same time by the wall clock. If the node is silent, it has been so since about then.</param>
-internal sealed record HeardSession(LiveSession Session, long Timestamp, DateTimeOffset At)
+internal sealed record HeardSession(LiveSession Session, long Timestamp)
 {
     /// <summary>The other node's wall clock minus this node's; null if unknown.</summary>
     public TimeSpan? ClockOffset { get; init; }

@@ -116,20 +116,20 @@ internal sealed class HistoryWriter(
         var condition = _shelf?.Condition ?? new();
         var silence = time.GetElapsedTime(Volatile.Read(ref _writtenAt));
         if ((_error ?? condition.Error) is { } error)
-            return new() { Kind = FindingKinds.HistoryFailing, Detail = error };
+            return ClusterProblems.HistoryFailing.About(detail: error);
         if (_shelf is not null && silence > 2 * Patience)
-            return new() { Kind = FindingKinds.HistoryFailing, Detail = "its files are slow or do not respond" };
+            return ClusterProblems.HistoryFailing.About(detail: "its files are slow or do not respond");
         if (condition.IsDiskShort)
-            return new() { Kind = FindingKinds.HistoryFailing, Detail = "it deletes rows early to keep the disk free" };
+            return ClusterProblems.HistoryFailing.About(detail: "it deletes rows early to keep the disk free");
         if (isCopying)
-            return new() { Kind = FindingKinds.HistoryCopying };
+            return ClusterProblems.HistoryCopying.About();
 
         // After recent damage, every gap is reported. Otherwise only recent gaps are, and only if they have lost rows.
         var isDamaged = condition.DamagedAt is { } at && time.GetElapsedTime(at) < GapNotice;
         var sinceMs = (time.GetUtcNow() - GapNotice).ToUnixTimeMilliseconds();
         return Coverage.Gaps
             .Where(one => isDamaged || (one.UntilMs > sinceMs && IsLoss(one.Gap)))
-            .Select(static one => new Finding { Kind = FindingKinds.HistoryGap, Until = new Moment(one.UntilMs) })
+            .Select(static one => ClusterProblems.HistoryGap.About() with { Until = new Moment(one.UntilMs) })
             .FirstOrDefault() ?? FindShortness(condition);
     }
 
@@ -159,7 +159,7 @@ internal sealed class HistoryWriter(
             : options.Keep < HistoryOptions.ShortestMeant ? Findings.OfKeep
             : null;
         var oldestMs = NowMs - (long)(Reach ?? options.Keep).TotalMilliseconds;
-        return cause is null ? null : new() { Kind = FindingKinds.HistoryShort, Detail = cause, Until = new(oldestMs) };
+        return cause is null ? null : ClusterProblems.HistoryShort.About(detail: cause) with { Until = new(oldestMs) };
     }
 
     private void Write(HistoryShelf shelf)

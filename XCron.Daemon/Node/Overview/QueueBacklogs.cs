@@ -4,6 +4,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
@@ -98,7 +99,7 @@ internal sealed class QueueBacklogs
     {
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
-        var alerts = _tasks.Queues.All.Any() ? _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog).ToList() : [];
+        var alerts = _tasks.Queues.All.Any() ? _tasks.OpenIncidents.FindingsOf(TaskProblems.QueueBacklog).ToList() : [];
         var backlogs = _tasks.Queues.All
             .Where(queue => queue.Waiting > 0 || HasBadForecast(queue) || alerts.Exists(one => one.Name == queue.Name))
             .Select(queue => new QueueBacklog(queue, ProgressOf(queue), nowMs, lateByMs))
@@ -108,7 +109,7 @@ internal sealed class QueueBacklogs
 
         _verdicts = backlogs.ToDictionary(static one => one.Key, one => Judge(one.Value, alerts, query.LateAfter));
         NoteFailingServices(backlogs, query);
-        var wanted = backlogs.Values.Where(one => one.Count > 0 || (query.AlsoSuspended && one.HasSuspendedRuns));
+        var wanted = backlogs.Values.Where(one => one.Count > 0 || (query.OnlyAlerting && one.HasSuspendedRuns));
         return [.. wanted.OrderBy(static one => one.Name, StringComparer.Ordinal)];
     }
 
@@ -162,7 +163,7 @@ internal sealed class QueueBacklogs
 
         foreach (var (name, backlog) in backlogs)
         {
-            if (backlog.IsServiceFailing && _tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).Any())
+            if (backlog.IsServiceFailing && _tasks.OpenIncidents.FindingsOf(TaskProblems.RunsRetrying).Any())
                 _seenFailing[(name, query)] = _time.GetTimestamp();
             backlog.IsExplainedByService = backlog.IsServiceFailing || _seenFailing.ContainsKey((name, query));
         }
@@ -220,9 +221,9 @@ internal sealed record BacklogQuery(TimeSpan LateAfter)
     /// <inheritdoc cref="UndoneQuery.Team"/>
     public NamePrefix? Team { get; init; }
 
-    /// <inheritdoc cref="UndoneQuery.OnlyAlerting"/>
+    /// <summary>
+    /// Whether to leave out the tasks with "alert": false, and to add the backlogs that have only
+    /// <see cref="QueueBacklog.HasSuspendedRuns"/>.
+    /// </summary>
     public bool OnlyAlerting { get; init; }
-
-    /// <summary>Whether to add the backlogs that have only <see cref="QueueBacklog.HasSuspendedRuns"/>.</summary>
-    public bool AlsoSuspended { get; init; }
 }

@@ -32,7 +32,7 @@ internal sealed class RetryingRuns(
         if (task.Definition.Type == TaskType.Periodic && !IsOwnNews(task, unsent))
             return null;
         if (isPaused)
-            return new(unsent.SinceMs, IsProblem: false) { IsPaused = true };
+            return new(unsent.SinceMs, IsProblem: false) { IsSuspended = true, IsPaused = true };
 
         var service = services.HealthOf(task.Definition.Utf8Url, nowMs, query.LateAfter);
         var notes = services.NotesOf(task.Id);
@@ -56,7 +56,7 @@ internal sealed class RetryingRuns(
     /// <summary>A long job that a worker has taken after a failed attempt.</summary>
     private static UndoneRun? FindWithWorker(in TaskFrame task) =>
         task.IsRunning && task.ToRecord(queue: null).Runs.FindFailing() is { IsConfirmedByWorker: true } run
-            ? new(UnsentRun.FailingSinceMs(run), IsProblem: false)
+            ? new(UnsentRun.FailingSinceMs(run), IsProblem: false) { IsSuspended = true }
             : null;
 
     /// <summary>

@@ -2,16 +2,19 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Converts between findings and incidents. A finding is a problem or notice that status computes. An incident is
-/// stored in the log, and sends alerts. An incident of the kind Finding holds its finding as JSON in its detail. A
-/// "share" is an incident that is only for the alert address of one team.
+/// The format in which an incident stores its finding. That is JSON, usually in the detail of an incident of the kind
+/// Finding. The problems that are older than that kind have kinds of their own, with a field for the JSON.
 /// </summary>
 internal static class StoredFindings
 {
@@ -21,56 +24,89 @@ internal static class StoredFindings
     /// </summary>
     private const int MaxTasks = 100;
 
-    public static Finding ToFinding(this Incident incident)
+    /// <summary>The names are those of the API and of webhooks. A new kind of problem needs no line here.</summary>
+    private static readonly Dictionary<string, IncidentKind> OwnKinds = new()
     {
-        if (incident.Kind != IncidentKind.Finding)
-        {
-            return new()
-            {
-                Kind = IncidentNames.Of(incident.Kind),
-                Name = ResponseValue.OrNull(incident.Name),
-                Detail = ResponseValue.OrNull(incident.Detail),
-                Since = new Moment(incident.BeganMs),
-            };
-        }
+        ["task_failing"] = IncidentKind.TaskFailing,
+        ["more_failing"] = IncidentKind.MoreFailing,
+        ["runs_late"] = IncidentKind.RunsLate,
+        ["member_gone"] = IncidentKind.MemberGone,
+        ["disk_nearly_full"] = IncidentKind.DiskNearlyFull,
+        ["calendar_ending"] = IncidentKind.CalendarEnding,
+        ["runs_outstanding"] = IncidentKind.RunsOutstanding,
+        ["node_cannot_reach"] = IncidentKind.NodeCannotReach,
+        ["settings_differ"] = IncidentKind.SettingsDiffer,
+        ["backup_failing"] = IncidentKind.BackupFailing,
+        ["memory_nearly_full"] = IncidentKind.MemoryNearlyFull,
+    };
 
-        var found = JsonSerializer.Deserialize(incident.Detail, ResponseJson.TypeOf<Finding>())!;
-        return found with { Since = found.Since ?? new Moment(incident.BeganMs) };
-    }
-
-    /// <summary>
-    /// Returns the number that identifies the incident of a problem. It is the same on every node, and for as long as
-    /// the problem lasts.
-    /// </summary>
+    /// <summary>It is the same on every node, and for as long as the problem lasts.</summary>
     /// <param name="share">The result of <see cref="ShareOf"/>, or empty if the incident is for everybody.</param>
-    public static ulong SubjectOf(Finding found, string share)
+    public static IncidentKey KeyOf(Finding found, string share)
     {
-        var subject = found.Kind switch
-        {
-            FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
-            FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
-            FindingKinds.BackfillStopped => $"{found.Kind} {found.Backfill!.TaskId}",
-            FindingKinds.TimesWaiting => $"{found.Kind} {found.WaitsFor!.TaskId} {found.WaitsFor.Name}",
-            FindingKinds.LinkBroken => $"{found.Kind} {found.Name} {found.Peer}",
-            FindingKinds.RunsExpired => $"{found.Kind} {found.FamilyKey}",
-            FindingKinds.RunsUnresolved when !found.Rest => $"{found.Kind} {found.Tasks!.First().TaskId}",
-            FindingKinds.WritesRefused or FindingKinds.WritesFailing or FindingKinds.RestoreUnfinished
-                or FindingKinds.AheadOfClock => found.Kind,
-            _ => $"{found.Kind} {found.Name}",
-        };
-        return BinaryPrimitives.ReadUInt64LittleEndian(ManagedSha256.Of(Encoding.UTF8.GetBytes(share + subject)));
+        var declared = ProblemKinds.Of(found);
+        var kind = OwnKinds.GetValueOrDefault(declared.AlertName, IncidentKind.Finding);
+        if (kind == IncidentKind.CalendarEnding)
+            return new(kind, (ulong)StoredCalendar.HashOf(Encoding.UTF8.GetBytes(found.Name!)));
+        if (kind != IncidentKind.Finding)
+            return new(kind, found.NodeId);
+
+        var subject = declared.Subject(found) is { } text ? $"{found.Kind} {text}" : found.Kind;
+        var hash = ManagedSha256.Of(Encoding.UTF8.GetBytes(share + subject));
+        return new(kind, BinaryPrimitives.ReadUInt64LittleEndian(hash));
     }
 
-    /// <summary>The name of the incidents that are only for the address with this hash.</summary>
+    /// <summary>The name of the incidents that are only for the alert address with this hash.</summary>
     public static string ShareOf(ulong address) => $"{address:x16}";
 
-    public static string DetailOf(Finding found) =>
-        JsonSerializer.Serialize(
-            found with { Tasks = found.Tasks?.Take(MaxTasks) }, ResponseJson.ContractOf(typeof(Finding)));
+    /// <summary>The command that begins an incident, or gives it a new detail.</summary>
+    public static byte[] EncodeReport(Finding found, IncidentKey key, string share, ClusterVersion version, long nowMs)
+    {
+        var json = JsonOf(found with { Since = found.Since ?? new Moment(nowMs), Tasks = found.Tasks?.Take(MaxTasks) });
+        var hasOwnKind = key.Kind != IncidentKind.Finding;
+        return TaskCommands.EncodeIncident(new()
+        {
+            Kind = key.Kind,
+            NodeId = key.Subject,
+            NowMs = nowMs,
+            Host = hasOwnKind ? found.Name ?? "" : share,
+            Detail = hasOwnKind ? found.Detail ?? "" : json,
+            Finding = hasOwnKind && version.Has(Rule.FindingsInIncidents) ? json : "",
+        });
+    }
 
-    public static IEnumerable<Finding> FindingsOf(this IEnumerable<Incident> incidents, string kind) =>
+    /// <summary>What the incident has reported, under the kind that its alert has.</summary>
+    public static Finding ToFinding(this Incident incident)
+    {
+        var json = incident.Kind == IncidentKind.Finding ? incident.Detail : incident.Finding;
+        var found = json.Length == 0
+            ? new() { Kind = "" }
+            : JsonSerializer.Deserialize(json, ResponseJson.TypeOf<Finding>())!;
+        found = found with { Since = found.Since ?? new Moment(incident.BeganMs) };
+        return incident.Kind == IncidentKind.Finding ? found : found with
+        {
+            Kind = OwnKinds.First(own => own.Value == incident.Kind).Key,
+            Name = ResponseValue.OrNull(incident.Name),
+            Detail = ResponseValue.OrNull(incident.Detail),
+            Tasks = incident.IsOfTask() ? [new() { TaskId = $"{incident.Subject}" }] : null,
+        };
+    }
+
+    public static IEnumerable<Finding> FindingsOf(this IEnumerable<Incident> incidents, ProblemKind kind) =>
         incidents.Where(static one => one.Kind == IncidentKind.Finding).Select(ToFinding)
-            .Where(found => found.Kind == kind);
+            .Where(found => found.Is(kind));
+
+    /// <summary>Whether the alert is about this problem, although families can have merged or fallen apart.</summary>
+    public static bool IsAbout(Finding alert, Finding found)
+    {
+        var kind = ProblemKinds.Of(found);
+        return alert.Kind == kind.AlertName
+            && (kind.Subject(alert) == kind.Subject(found) || Includes(alert, found) || Includes(found, alert));
+    }
+
+    /// <summary>Whether the first finding has a pattern that covers the name of the second.</summary>
+    public static bool Includes(Finding merged, Finding found) => merged.Kind == found.Kind
+        && merged.Match is { } pattern && found.Name is { } name && NamePattern.Matches(pattern, name);
 
     /// <summary>
     /// Null unless the incident holds a finding of which every team may know. A team learns about its own tasks from
@@ -78,17 +114,9 @@ internal static class StoredFindings
     /// </summary>
     public static Incident? ForTeams(this Incident incident) =>
         incident.Kind == IncidentKind.Finding && !incident.IsShare() && incident.ToFinding().ForTeams() is { } visible
-            ? new(incident) { Detail = DetailOf(visible) }
+            ? new(incident) { Detail = JsonOf(visible) }
             : null;
 
-    /// <summary>Returns the part of a finding about the cluster that every team may see, or null for no part.</summary>
-    public static Finding? ForTeams(this Finding found) => found.Kind switch
-    {
-        FindingKinds.DataLost => new() { Kind = found.Kind },
-        FindingKinds.WritesRefused or FindingKinds.WritesFailing => found with { Name = null },
-
-        // The count includes the runs of other teams.
-        FindingKinds.Outage => found with { Count = 0, More = true },
-        _ => null,
-    };
+    private static string JsonOf(Finding found) =>
+        JsonSerializer.Serialize(found, ResponseJson.ContractOf(typeof(Finding)));
 }

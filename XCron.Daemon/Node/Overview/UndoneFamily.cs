@@ -22,6 +22,9 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
     /// <summary>Whether the task has got another URL since that attempt began.</summary>
     public bool IsLastAtFormerUrl { get; init; }
 
+    /// <summary>For a retrying run: whether it is paused, or with a worker.</summary>
+    public bool IsSuspended { get; init; }
+
     /// <summary>For a retrying run: whether its task or its queue is paused.</summary>
     public bool IsPaused { get; init; }
 
@@ -74,7 +77,7 @@ internal enum UndoneTraits
 /// one-time tasks whose names differ only in ids, such as order/*/cancel. <see cref="UndoneRuns"/> fills it during one
 /// search, and afterwards nobody changes it.
 /// </summary>
-internal sealed class UndoneFamily(bool isProblem)
+internal sealed class UndoneFamily(UndonePart part)
 {
     private const int MaxNamedTasks = 100;
 
@@ -108,7 +111,10 @@ internal sealed class UndoneFamily(bool isProblem)
     /// <summary>How many of these tasks an action in bulk could change.</summary>
     public long Selected { get; private set; }
 
-    public bool IsProblem => isProblem;
+    public UndonePart Part => part;
+
+    /// <summary>Whether any run is a problem, or would be one without "alert": false.</summary>
+    public bool IsProblem { get; private set; }
 
     public bool IsPeriodic { get; private set; }
 
@@ -126,9 +132,6 @@ internal sealed class UndoneFamily(bool isProblem)
     /// <summary>Null unless all runs have the same queue.</summary>
     public string? Queue => ResponseValue.OrNull(_queue ?? "");
 
-    /// <summary>Only for <see cref="Undone.Retrying"/>.</summary>
-    public bool HasOpenAlert { get; set; }
-
     public long SinceMs { get; private set; } = long.MaxValue;
 
     public UndoneTraits Traits { get; private set; }
@@ -144,12 +147,12 @@ internal sealed class UndoneFamily(bool isProblem)
     /// <summary>A family with the runs of all these parts, which have one name.</summary>
     public static UndoneFamily Join(IEnumerable<UndoneFamily> parts)
     {
-        var joined = new UndoneFamily(isProblem: true);
+        var joined = new UndoneFamily(UndonePart.Problem);
         foreach (var part in parts)
         {
             joined.Name = part.Name;
             joined.IsPattern = part.IsPattern;
-            joined.HasOpenAlert |= part.HasOpenAlert;
+            joined.IsPeriodic = part.IsPeriodic;
             joined.Add(part);
         }
 
@@ -162,6 +165,7 @@ internal sealed class UndoneFamily(bool isProblem)
     {
         Add(run.Count, run.SinceMs, run.RetryDueMs, run.Traits);
         IsPeriodic = task.Definition.Type == TaskType.Periodic;
+        IsProblem |= run.IsProblem;
         Selected += run.IsSelected ? 1 : 0;
         Paused += run.IsPaused ? 1 : 0;
         if (run.Pause is { } pause)
@@ -187,6 +191,7 @@ internal sealed class UndoneFamily(bool isProblem)
     public void Add(UndoneFamily other, int maxNamed = MaxNamedTasks)
     {
         Add(other.Count, other.SinceMs, other._retryDueMs, other.Traits);
+        IsProblem |= other.IsProblem;
         Selected += other.Selected;
         Paused += other.Paused;
         Pauses.Add(other.Pauses);
@@ -232,40 +237,48 @@ internal sealed class UndoneFamilies(UndoneQuery query)
     /// <summary>How many groups a search keeps apart. The tasks of further groups are summed up as the rest.</summary>
     private const int MaxGroups = 1000;
 
-    private readonly FamilyGroups<ProblemAndNotice> _families =
+    private readonly FamilyGroups<Parts> _families =
         new(query.IsByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxGroups);
 
-    private readonly List<(FamilyName Name, ProblemAndNotice Group)> _periodic = [];
-    private readonly ProblemAndNotice _others = new();
+    private readonly List<(FamilyName Name, Parts Group)> _periodic = [];
+    private readonly Parts _others = new();
 
     public void Add(in TaskFrame task, in UndoneRun run)
     {
-        var group = GroupOf(task) ?? _others;
-        group.Of(run.IsProblem).Add(task, run);
+        // Nothing reports on the suspended runs of a quiet task. The figures of endpoints count all tasks.
+        var isQuiet = task.Definition.IsWithoutAlert && !query.IsByEndpoint;
+        var part = run switch
+        {
+            { IsSuspended: true } => UndonePart.Suspended,
+            _ when isQuiet => UndonePart.Quiet,
+            _ => run.IsProblem ? UndonePart.Problem : UndonePart.Notice,
+        };
+        if (!(isQuiet && run.IsSuspended))
+            (GroupOf(task) ?? _others).Of(part).Add(task, run);
     }
 
-    /// <summary>The problems, and then the notices. Call it once.</summary>
+    /// <summary>The problems come first. Call it once.</summary>
     public UndoneFamily[] Take()
     {
-        List<(FamilyName Name, ProblemAndNotice Group)> all = [.. _periodic, .. _families.Take()];
-        return [.. Take(all, isProblem: true), .. Take(all, isProblem: false)];
+        List<(FamilyName Name, Parts Group)> all = [.. _periodic, .. _families.Take()];
+        return [.. Enum.GetValues<UndonePart>().SelectMany(part => Take(all, part))];
     }
 
     /// <summary>Returns the oldest families, followed by one entry for the rest if there are more.</summary>
-    private IEnumerable<UndoneFamily> Take(List<(FamilyName Name, ProblemAndNotice Group)> all, bool isProblem)
+    private IEnumerable<UndoneFamily> Take(List<(FamilyName Name, Parts Group)> all, UndonePart part)
     {
         foreach (var (name, group) in all)
         {
-            var family = group.Of(isProblem);
+            var family = group.Of(part);
             family.Name = name.Text;
             family.IsPattern = name.IsPattern;
         }
 
         // An alert must find the runs that keep it open, however many other families there are.
-        var listsAll = query.IsByEndpoint || (query.AlsoSuspended && !isProblem);
+        var listsAll = query.IsByEndpoint || (query.AlsoSuspended && part != UndonePart.Problem);
         var maxListedFamilies = listsAll ? MaxGroups : Findings.MaxOfKind;
-        var others = _others.Of(isProblem);
-        var oldestFirst = all.Select(one => one.Group.Of(isProblem)).Where(static one => one.Count > 0)
+        var others = _others.Of(part);
+        var oldestFirst = all.Select(one => one.Group.Of(part)).Where(static one => one.Count > 0)
             .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
         foreach (var family in oldestFirst.Skip(maxListedFamilies))
             others.Add(family, maxNamed: 1);
@@ -273,7 +286,7 @@ internal sealed class UndoneFamilies(UndoneQuery query)
     }
 
     /// <summary>Returns null if there is no room for a further group.</summary>
-    private ProblemAndNotice? GroupOf(in TaskFrame task)
+    private Parts? GroupOf(in TaskFrame task)
     {
         if (task.Definition.Type != TaskType.Periodic)
             return _families.Find(task.Definition);
@@ -285,22 +298,31 @@ internal sealed class UndoneFamilies(UndoneQuery query)
     }
 
     /// <summary>
-    /// The runs of one family, split into those that are a problem and those that are only a notice. They stay one
-    /// group while similar families are merged under a common name. In an outage, one run is late first, and many
-    /// similar runs are still notices. The problem then has the common name from the start, and is not renamed when the
-    /// others become late.
+    /// The runs of one family. Its parts stay one group while similar families are merged under a common name. In an
+    /// outage, one run is late first, and many similar runs are still notices. The problem then has the common name
+    /// from the start, and is not renamed when the others become late.
     /// </summary>
-    private sealed class ProblemAndNotice : IFamilyGroup<ProblemAndNotice>
+    private sealed class Parts : IFamilyGroup<Parts>
     {
-        private readonly UndoneFamily _problem = new(isProblem: true);
-        private readonly UndoneFamily _notice = new(isProblem: false);
+        private readonly UndoneFamily?[] _parts = new UndoneFamily?[(int)UndonePart.Suspended + 1];
 
-        public UndoneFamily Of(bool isProblem) => isProblem ? _problem : _notice;
+        public UndoneFamily Of(UndonePart part) => _parts[(int)part] ??= new(part);
 
-        public void Add(ProblemAndNotice other)
+        public void Add(Parts other)
         {
-            _problem.Add(other._problem);
-            _notice.Add(other._notice);
+            foreach (var family in other._parts.OfType<UndoneFamily>())
+                Of(family.Part).Add(family);
         }
     }
+}
+
+/// <summary>The runs of a family that share a finding.</summary>
+internal enum UndonePart
+{
+    Problem,
+    Notice,
+
+    /// <summary>The runs of tasks with "alert": false.</summary>
+    Quiet,
+    Suspended,
 }

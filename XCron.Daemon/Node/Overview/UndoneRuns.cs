@@ -110,8 +110,7 @@ internal sealed class UndoneRuns
         if (isOnlyForOneTimeTasks && task.Definition.Type != TaskType.OneShot)
             return false;
 
-        var isOfTeam = query.Team is null || query.Team.Covers(task.Definition.Utf8Name);
-        return isOfTeam && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
+        return query.Team is null || query.Team.Covers(task.Definition.Utf8Name);
     }
 
     private UndoneFamily[] Search(UndoneQuery query)
@@ -130,8 +129,6 @@ internal sealed class UndoneRuns
         }
 
         var all = families.Take();
-        if (query.What == Undone.Retrying && all.Length > 0)
-            NoteOpenAlerts(all);
 
         // Status offers one action for a family of several one-time tasks, if its filter would reach no other task.
         var forBulkActions = Array.FindAll(
@@ -143,20 +140,6 @@ internal sealed class UndoneRuns
         }
 
         return all;
-    }
-
-    /// <summary>The name of a family changes when it is merged with others, and when it falls apart again.</summary>
-    private void NoteOpenAlerts(UndoneFamily[] families)
-    {
-        var alerts = _tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).ToList();
-        foreach (var family in families)
-        {
-            family.HasOpenAlert = alerts.Exists(alert => alert.Name == family.Name
-                || Covers(alert.Match, family.Name) || (family.IsPattern && Covers(family.Name, alert.Name)));
-        }
-
-        static bool Covers(string? pattern, string? name) =>
-            pattern is not null && name is not null && NamePattern.Matches(pattern, name);
     }
 
     /// <summary>
@@ -272,11 +255,8 @@ internal sealed record UndoneQuery(Undone What)
     /// <summary>Only the tasks whose names have this prefix. Null for all tasks.</summary>
     public NamePrefix? Team { get; init; }
 
-    /// <summary>Whether to leave out the tasks with "alert": false.</summary>
-    public bool OnlyAlerting { get; init; }
-
     /// <summary>
-    /// Only for <see cref="Undone.Retrying"/>: whether to add, as notices, the runs that have failed and are paused or
+    /// Only for <see cref="Undone.Retrying"/>: whether to add the runs that have failed and are paused or
     /// with a worker now. They are not retrying, but they are not done either.
     /// </summary>
     public bool AlsoSuspended { get; init; }

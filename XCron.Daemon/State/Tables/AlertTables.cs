@@ -49,11 +49,11 @@ internal sealed class AlertTables
         {
             var open = Incidents.FindOpen(key);
             if (open is null && !report.Over)
-                Incidents.Begin(key, report.Host, report.NowMs, report.Detail);
+                Incidents.Begin(key, report.Host, report.NowMs, report.Detail, report.Finding);
             else if (open is not null && report.Over)
                 Incidents.End(new Incident(open) { Detail = report.Detail }, report.NowMs, isNews: !report.IsQuiet);
             else if (open is not null && report.Kind.FollowsDetail() && open.Detail != report.Detail)
-                Incidents.Update(new Incident(open) { Detail = report.Detail, HasNews = true });
+                Incidents.Update(new(open) { Detail = report.Detail, Finding = report.Finding, HasNews = true });
         }
 
         return new ApplyResult(ResultCode.Ok);

@@ -39,7 +39,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
 
     /// <summary>Whether the invariants hold. An empty table allocates nothing for this.</summary>
     public bool IsSound() => _byKey.Count == All.Count && (All.Count == 0 || All.All(incident =>
-        ReferenceEquals(_byKey.GetValueOrDefault(KeyOf(incident)), incident) && !IsEndDelivered(incident)));
+        ReferenceEquals(_byKey.GetValueOrDefault(incident.Key()), incident) && !IsEndDelivered(incident)));
 
     /// <summary>Whether there is an open or an ended incident.</summary>
     public bool Contains(IncidentKey key) => _byKey.ContainsKey(key);
@@ -52,7 +52,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
         foreach (var incident in state.Incidents)
         {
             RequireKnown(incident.Kind);
-            if (incident.Opened <= last || incident.LastNews() > state.News || Contains(KeyOf(incident)))
+            if (incident.Opened <= last || incident.LastNews() > state.News || Contains(incident.Key()))
                 throw new InvalidDataException($"Incident {incident.Opened} of the snapshot is out of its order.");
             Update(incident);
             last = incident.Opened;
@@ -65,7 +65,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     /// From none or ended to open. If no address has received the previous end, the new incident takes over its start
     /// and its count. So a task that keeps changing between failure and success does not fill the table.
     /// </summary>
-    public Incident Begin(IncidentKey key, string name, long nowMs, string detail = "")
+    public Incident Begin(IncidentKey key, string name, long nowMs, string detail = "", string finding = "")
     {
         var incident = new Incident
         {
@@ -75,6 +75,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
             Name = name,
             BeganMs = nowMs,
             Detail = detail,
+            Finding = finding,
         };
         if (_byKey.TryGetValue(key, out var ended))
         {
@@ -94,13 +95,13 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     /// <summary>Stores a changed copy of an incident. The change is no news.</summary>
     public void Update(Incident changed)
     {
-        var before = _byKey.GetValueOrDefault(KeyOf(changed));
+        var before = _byKey.GetValueOrDefault(changed.Key());
         if (before is null && changed.IsOfTask())
             TaskCount++;
         if ((before?.Final, before?.Closed) != (changed.Final, changed.Closed))
             Revision++;
         _byBeginning[changed.Opened] = changed;
-        _byKey[KeyOf(changed)] = changed;
+        _byKey[changed.Key()] = changed;
     }
 
     /// <summary>An open incident stays open, and becomes news again.</summary>
@@ -137,14 +138,12 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     public void Remove(Incident incident)
     {
         _byBeginning.Remove(incident.Opened);
-        _byKey.Remove(KeyOf(incident));
+        _byKey.Remove(incident.Key());
         if (incident.IsOfTask())
             TaskCount--;
         Revision++;
         Removed?.Invoke(incident);
     }
-
-    private static IncidentKey KeyOf(Incident incident) => new(incident.Kind, incident.Subject);
 
     private bool IsEndDelivered(Incident incident) => incident.Closed != 0 && incident.LastNews() <= deliveries.ToAll;
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -16,6 +15,8 @@ internal static class Incidents
     public static long LastNews(this Incident incident) =>
         Math.Max(incident.Opened, Math.Max(incident.Renewed, incident.Closed));
 
+    public static IncidentKey Key(this Incident incident) => new(incident.Kind, incident.Subject);
+
     /// <summary>Whether its subject is the id of a task.</summary>
     public static bool IsOfTask(this Incident incident) =>
         incident.Kind is IncidentKind.TaskFailing or IncidentKind.RunsOutstanding;
@@ -26,36 +27,17 @@ internal static class Incidents
     /// </summary>
     public static bool IsShare(this Incident incident) => incident is { Kind: IncidentKind.Finding, Name: not "" };
 
-    /// <summary>Whether its subject is the id of a node.</summary>
-    public static bool IsOfNode(this Incident incident)
-    {
-        var isOfWholeCluster = incident.Kind is IncidentKind.MoreFailing or IncidentKind.CalendarEnding
-            or IncidentKind.MemoryNearlyFull or IncidentKind.Finding;
-        return !incident.IsOfTask() && !isOfWholeCluster;
-    }
+    /// <summary>Whether the results of runs begin and end it. Nodes report all other incidents.</summary>
+    public static bool IsByApplier(this Incident incident) =>
+        incident.IsOfTask() || incident.Kind == IncidentKind.MoreFailing;
+
+    /// <summary>Whether the subject of such an incident is the id of a node.</summary>
+    public static bool IsOfNode(this IncidentKind kind) => kind is IncidentKind.RunsLate or IncidentKind.MemberGone
+        or IncidentKind.DiskNearlyFull or IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer
+        or IncidentKind.BackupFailing;
 
     /// <summary>Whether a further report replaces the detail of an open incident.</summary>
     public static bool FollowsDetail(this IncidentKind kind) =>
         kind is IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer or IncidentKind.MemoryNearlyFull
             or IncidentKind.BackupFailing;
-}
-
-/// <summary>The names of the kinds in the API and in webhooks.</summary>
-internal static class IncidentNames
-{
-    public static string Of(IncidentKind kind) => kind switch
-    {
-        IncidentKind.TaskFailing => "task_failing",
-        IncidentKind.MoreFailing => "more_failing",
-        IncidentKind.RunsLate => "runs_late",
-        IncidentKind.MemberGone => "member_gone",
-        IncidentKind.DiskNearlyFull => "disk_nearly_full",
-        IncidentKind.CalendarEnding => "calendar_ending",
-        IncidentKind.RunsOutstanding => "runs_outstanding",
-        IncidentKind.NodeCannotReach => "node_cannot_reach",
-        IncidentKind.SettingsDiffer => "settings_differ",
-        IncidentKind.BackupFailing => "backup_failing",
-        IncidentKind.MemoryNearlyFull => "memory_nearly_full",
-        _ => throw new UnreachableException($"No kind of incident: {kind}."),
-    };
 }

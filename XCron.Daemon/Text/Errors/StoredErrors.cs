@@ -4,8 +4,8 @@ namespace XCron.Daemon.Text.Errors;
 
 /// <summary>
 /// Reads the errors that xcron itself has stored, which are English. What a service or a worker wrote stays as it is,
-/// and so does an unknown error. It also translates the details of findings, such as "5 % are free". No other code
-/// looks into the text of an error. The applier must not use this, because new patterns would change old logs.
+/// and so does an unknown error. It also translates why a node is not ready. No other code looks into the text of an
+/// error. The applier must not use this, because new patterns would change old logs.
 /// </summary>
 internal static class StoredErrors
 {
@@ -101,11 +101,6 @@ internal static class StoredErrors
         new("predecessor", "* was skipped", "{0} 已被跳过"),
         new("predecessor", "* was cancelled", "{0} 已被取消"),
         RunErrors.NewSchedule,
-        new("other", "the oldest is * s late", "最久的已迟到 {0} 秒"),
-        new("other", "* % are free", "剩余 {0}%"),
-        new("other", "* % of the limit", "已用上限的 {0}%"),
-        new("other", "* % of the limit, most of it for #", "已用上限的 {0}%，占用最多的是 {1}"),
-        new("other", "*tasks without a name*", "{0}未命名的任务{1}"),
         new("other", "the disk hangs: *", "磁盘没有响应，日志写入无法完成"),
         new("other", "the disk is full, or there is no file descriptor left, *", "磁盘已满或文件描述符已用尽，回调由其他节点发送"),
         new("other", "the log reaches this node late or not at all, *", "日志无法及时到达本节点，因此它不能发送回调"),

@@ -126,6 +126,10 @@ interface FindingCauses {
   error: string; error_kind: string; error_text?: string; endpoint?: string; count: number;
 }
 
+interface FindingShares {
+  prefix: string | null; percent: number;
+}
+
 interface FindingTasks {
   task_id: string; name?: string; title?: string; detail?: string; since?: string;
 }
@@ -135,7 +139,8 @@ interface Finding {
   name?: string; family?: string; match?: string; rest?: boolean; error?: string; error_text?: string;
   causes?: FindingCauses[]; other_causes?: number; sparing?: boolean; service_works?: boolean; catching_up?: boolean;
   url_changed?: boolean; paused_with_others?: boolean; pause_time?: string; running_out?: boolean; at_risk?: number;
-  stalled?: boolean; queue?: string; peer?: string; endpoint?: string; detail?: string; since?: string; until?: string;
+  stalled?: boolean; queue?: string; peer?: string; endpoint?: string; detail?: string; percent?: number;
+  shares?: FindingShares[]; seconds?: number; stops_tasks?: boolean; page?: string; since?: string; until?: string;
   expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime;
   backfill?: Backfill;
 }

@@ -146,7 +146,7 @@ const lineOfRetrying = example => ({
   key: 'retrying',
   title: text.failures.retrying,
   details: h('p', { class: 'quiet' }, text.failures.notFailedYet, linkTo(example), ' · ', errorOf(example)),
-  buttons: drawLink('/runs?status=retrying', problemWords.showRuns),
+  buttons: drawLink('/runs?status=retrying', problemWords.pages.runs),
   isNotice: true,
 });
 

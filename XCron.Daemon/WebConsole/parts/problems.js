@@ -2,22 +2,16 @@
 
 import { get, may } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text, time } from '../core/language.js';
+import { text, textOf, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/problems.js';
 import { resume, resumeQueue } from './actions.js';
-import { tasksOf } from './families.js';
 import { drawProblems, findingsOf, problemOf } from './findings.js';
 import { backfill, changeFamily, repair } from './on-demand.js';
 import { drawAction, drawLink, drawNextStep } from './remedies.js';
 import { linkTo } from './runs.js';
 
 const Rows = 8;
-
-/** The filter of the page Tasks that shows the tasks of a kind. @type {Record<string, string>} */
-const States = {
-  tasks_failing: 'last_run_failed', runs_retrying: 'retrying', runs_paused: 'paused', runs_expired: 'expired',
-};
 
 /** @typedef {import('./remedies.js').After} After */
 
@@ -53,29 +47,22 @@ export class Problems {
 export function lineOf(status, found, after) {
   const { kind, match, family = match, tasks = [] } = found;
   const run = runOf(found);
-  const href = ownPageOf(found);
+  const href = found.page && (family || run?.task_id) && `/${found.page}`;
   const list = !family && !run && tasks.length > 0
     && h('ul', { class: 'lines' }, tasks.map(task => drawTask(task, kind, after)));
   const buttons = [drawButtons(found, after), run && drawNextStep(run, after)].flat().filter(Boolean);
   const looksFirst = may.operate && found.next?.action === 'inspect' && Boolean(found.actions?.length);
-  const place = (looksFirst || buttons.length === 0) && drawPlace(found, href);
+  const place = (looksFirst || buttons.length === 0) && drawPlace(found);
   return { ...problemOf(status, found, href, list), buttons: [place, buttons] };
 }
 
 /** A line that only leads to the page with the buttons. @param {Answers['status']} status @param {Finding} found */
 export const linkedLineOf = (status, found) =>
-  ({ ...problemOf(status, found), buttons: drawPlace(found, ownPageOf(found)) });
+  ({ ...problemOf(status, found), buttons: drawPlace(found) });
 
 /** The run of a family is only an example. @param {Finding} found */
 const runOf = ({ match, family = match, run, waits_for, backfill }) =>
   family ? undefined : run ?? waits_for ?? backfill?.run;
-
-/** That of its family or its task. @param {Finding} found */
-function ownPageOf(found) {
-  if (found.family ?? found.match) return `${tasksOf(found)}&state=${States[found.kind] ?? ''}`;
-  const task = runOf(found)?.task_id;
-  return task && `/tasks/${task}`;
-}
 
 /** @param {FoundTask} task @param {string} kind @param {After} after */
 const drawTask = (task, kind, after) => h('li', { key: task.task_id },
@@ -111,22 +98,9 @@ function drawButtons(found, after) {
   });
 }
 
-/** The page on which a person goes on. @param {Finding} found @param {string} [own] That of its task or family. */
-function drawPlace({ kind, name = '', match, family = match, tasks = [] }, own) {
-  switch (own ? '' : kind) {
-    case '': return drawLink(String(own), family ? words.showTasks : text.action.open);
-    case 'tasks_paused': return drawLink('/tasks?state=paused&type=1', words.showTasks);
-    case 'restore_unfinished': return drawLink('/tasks?state=paused&paused_by=restore', words.showTasks);
-    case 'calendar_ending': return drawLink(`/calendars?name=${encodeURIComponent(name)}`, words.openCalendar);
-    case 'queue_backlog':
-    case 'queue_paused': return drawLink('/queues', text.queues.title);
-    case 'alerts_undeliverable': return drawLink('/alerts', text.alerts.title);
-    case 'more': return null;
-    case 'failures_dropped':
-    case 'tasks_failing': return drawLink('/failures?days=30', words.allFailures);
-    case 'runs_outstanding': return drawLink('/runs?status=outstanding', words.showRuns);
-    default: return States[kind] ? drawLink(`/tasks?state=${States[kind]}`, words.showTasks)
-      : tasks.length > 0 ? drawLink(`/tasks/${tasks[0].task_id}`, text.action.open)
-      : !may.names && drawLink('/cluster', words.openCluster);
-  }
+/** The page on which a person goes on. A team does not see the cluster. @param {Finding} found */
+function drawPlace({ page }) {
+  if (!page || (page === 'cluster' && may.names)) return null;
+  const [path] = page.split('?');
+  return drawLink(`/${page}`, path in words.pages ? textOf(words.pages, path) : text.action.open);
 }

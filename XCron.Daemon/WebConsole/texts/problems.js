@@ -3,21 +3,29 @@
 import { language } from '../core/language.js';
 
 const english = {
-  allFailures: 'Show all failures',
-  showTasks: 'Show the tasks',
-  showRuns: 'Show the runs',
-  openCalendar: 'Open the calendar',
-  openCluster: 'Show the nodes',
+  pages: {
+    failures: 'Show all failures',
+    tasks: 'Show the tasks',
+    runs: 'Show the runs',
+    calendars: 'Open the calendar',
+    cluster: 'Show the nodes',
+    queues: 'Queues',
+    alerts: 'Alerts',
+  },
   resumeAll: 'Resume all',
 };
 
 /** @type {typeof english} */
 const chinese = {
-  allFailures: '查看全部失败',
-  showTasks: '查看任务',
-  showRuns: '查看执行',
-  openCalendar: '打开日历',
-  openCluster: '查看节点',
+  pages: {
+    failures: '查看全部失败',
+    tasks: '查看任务',
+    runs: '查看执行',
+    calendars: '打开日历',
+    cluster: '查看节点',
+    queues: '队列',
+    alerts: '告警',
+  },
   resumeAll: '全部恢复',
 };
 

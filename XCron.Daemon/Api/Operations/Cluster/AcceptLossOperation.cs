@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 

@@ -3,6 +3,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Problems;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
@@ -19,7 +20,7 @@ namespace XCron.Daemon.Api.Operations.Cluster;
 
 /// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
 internal sealed class ListAlertsOperation(
-    StateAccess state, ApiSettings settings, TestSender sender, IRecentRuns recentRuns, IClusterView clusterView)
+    StateAccess state, ProblemScope scope, TestSender sender, IClusterView clusterView)
     : IQueryOperation<ReadConsistency, AlertListResponse>
 {
     /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
@@ -39,10 +40,12 @@ internal sealed class ListAlertsOperation(
     private AlertListResponse ResponseOf(AlertState alerts, Language language)
     {
         // The open incidents, latest first. A share only repeats a part of another problem for one team.
-        var open = alerts.Incidents.Where(static one => one.Closed == 0 && !one.IsShare()).Reverse().ToArray();
+        var open = alerts.Incidents
+            .Where(static one => one.Closed == 0 && !one.IsShare() && !ProblemKinds.Of(one.ToFinding()).IsPast)
+            .Reverse().ToArray();
         var targets = sender.AlertTargets();
         var families = FamilyNews.Of(open, state.Tasks);
-        var cluster = clusterView.Read();
+        Finding[] current = [.. NodeFinder.Find(clusterView.Read(), scope)];
         return new AlertListResponse
         {
             Addresses = targets.Select(static target => target.Name),
@@ -52,65 +55,42 @@ internal sealed class ListAlertsOperation(
             Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MaxIncidents)
                 .OrderByDescending(static incident => incident.Opened)
                 .Select(one =>
-                    IncidentOf(one, cluster, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
+                    IncidentOf(one, current, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
             More = Math.Max(0, open.Length - MaxIncidents),
-            HeldBack = FindHeldBack(state, settings, recentRuns),
+            HeldBack = TaskFinder.FindHeldBack(scope).Select(static task =>
+                new HeldTask { TaskId = task.TaskId, Name = task.Name, Title = task.Title, Since = task.Since!.Value }),
             Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };
     }
 
-    private IncidentResponse IncidentOf(Incident incident, ClusterFigures cluster, Language language)
+    private IncidentResponse IncidentOf(Incident incident, Finding[] current, Language language)
     {
         var task = new TaskId((long)incident.Subject);
         var isOfTask = incident.IsOfTask();
         var record = isOfTask ? state.Tasks.Find(task) : null;
-        var found = PresentFindings.Of(incident, state, cluster);
+        var found = incident.ToFinding();
         var debts = incident.Kind == IncidentKind.RunsOutstanding && record is not null
             ? DebtCauses.Describe(record, state.Tasks.Order.CauseOf, state.Tasks.ZoneOf(record) ?? Zone.Utc)
             : null;
-        var detail = debts?.English ?? found.Detail ?? "";
-        var translated = language == Language.English
-            ? null
-            : debts?.Write(isChinese: true) ?? StoredErrors.InChinese(detail);
+
+        // The incident has the numbers of its beginning. Those of a node are shown as they are now.
+        var hasFigures = ProblemKinds.Of(found).Figures is not null;
+        var now = hasFigures ? Array.Find(current, one => StoredFindings.IsAbout(found, one)) : null;
+        var detail = debts ?? FindingMessages.PhraseOf(now ?? found);
         return new IncidentResponse
         {
             Kind = found.Kind,
             Name = found.Name,
             Title = ResponseValue.OrNull(new EncodedDefinition(record?.DefinitionBytes).Title),
             Family = record is null ? null : TaskRun.Due(record, dueMs: 0).FamilyName,
-            Since = new Moment(incident.BeganMs),
-            Detail = ResponseValue.OrNull(detail),
-            DetailText = translated == detail ? null : translated,
+            Since = found.Since!.Value,
+            Detail = ResponseValue.OrNull(detail.English),
+            DetailText = detail.In(language) == detail.English ? null : detail.In(language),
             TaskId = isOfTask ? task.ToString() : null,
             RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,
             FailedRuns = incident.Count,
             Outstanding = incident.Outstanding,
         };
-    }
-
-    /// <summary>
-    /// Finds the periodic tasks without done_within in which an open run has held the next run back for late_after. It
-    /// reads only the tasks whose open run is at least that old.
-    /// </summary>
-    public static HeldTask[] FindHeldBack(StateAccess state, ApiSettings settings, IRecentRuns recentRuns)
-    {
-        var lateMs = state.NowMs - (long)settings.LateAfter.TotalMilliseconds;
-        var held =
-            from id in recentRuns.ReadOpen().Where(run => run.Type == TaskType.Periodic && run.ScheduledMs < lateMs)
-                .Select(static run => run.Task).Distinct()
-            let task = state.Tasks.Find(id)
-            where task is { IsWatched: false, Phase: TaskPhase.Scheduled, Runs.IsEmpty: false }
-            let sinceMs = DebtCauses.HeldBackSinceMs(task)
-            where sinceMs < lateMs
-            orderby sinceMs, id
-            select new HeldTask
-            {
-                TaskId = id.ToString(),
-                Name = ResponseValue.OrNull(task.Definition.Name),
-                Title = ResponseValue.OrNull(task.Definition.Title),
-                Since = new Moment(sinceMs),
-            };
-        return [.. held.Take(MaxIncidents)];
     }
 
     private static SentAlert MessageOf(RecordAlert message, IReadOnlyList<AlertTarget> targets) => new()

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Raft;
 
@@ -63,7 +64,7 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         NotReady = member.NotReady,
         Stranger = member.Stranger,
         SecondCluster = member.SecondCluster,
-        SettingsDiffer = member.OddSettings.Count == 0 ? null : member.OddSettings,
+        SettingsDiffer = member.OddSettings is [] ? null : member.OddSettings,
         Backups = member.Backups,
     };
 

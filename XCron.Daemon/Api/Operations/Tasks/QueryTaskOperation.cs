@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Node.Overview;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Proto.Tasks;

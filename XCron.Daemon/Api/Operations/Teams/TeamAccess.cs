@@ -9,9 +9,9 @@ internal static class TeamAccess
     public static (StateAccess State, IRecentRuns Runs) Limit(StateAccess state, IRecentRuns runs, NamePrefix prefix)
     {
         var guard = new PrefixGuard(prefix);
-        var tasks = new GuardedTasks(state.Tasks, guard);
+        var tasks = new GuardedTasks(state.Tasks, prefix);
         return (
             state with { Guard = guard, Tasks = tasks, Replica = new GuardedReplica(state.Replica, tasks, guard) },
-            new GuardedRuns(runs, tasks, guard));
+            new GuardedRuns(runs, tasks, prefix));
     }
 }

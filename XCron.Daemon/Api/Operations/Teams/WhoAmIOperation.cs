@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Operations.Teams;

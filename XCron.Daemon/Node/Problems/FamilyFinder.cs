@@ -1,0 +1,189 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Node.Problems;
+
+/// <summary>
+/// Turns the results of <see cref="UndoneRuns"/> into the problems and notices of status, and adds the actions that a
+/// person can take. Most are about a family: the one-time tasks whose names differ only in ids, such as order/*/cancel.
+/// A finding with Rest sums up the families that did not fit into the list.
+/// </summary>
+internal sealed class FamilyFinder(ProblemScope scope)
+{
+    /// <summary>Leaves out failed tasks, which <see cref="FindFailed"/> returns, and retrying ones.</summary>
+    public IEnumerable<Finding> FindUndone() =>
+    [
+        .. Find(Undone.OnLateNode).Select(OfWaiting),
+        .. Find(Undone.Paused).Select(OfPaused),
+        .. Find(Undone.Expired).Select(OfExpired),
+        .. Find(Undone.FailedAgain).Select(OfFailedRetry),
+    ];
+
+    public Finding[] FindFailed() => Array.ConvertAll(Find(Undone.Failed), OfFailed);
+
+    /// <summary>
+    /// An <see cref="UndoneFamily"/> is one of four things: a family, several families that a pattern joins (Match), a
+    /// single periodic task, or the rest, which has no name.
+    /// </summary>
+    public static Finding Of(ProblemKind kind, UndoneFamily family) => kind.About() with
+    {
+        Severity = Severity.Of(isProblem: family.Part == UndonePart.Problem),
+        Name = ResponseValue.OrNull(family.Name ?? ""),
+        Family = family.IsPeriodic || family.IsPattern ? null : family.Name,
+        Match = family.IsPattern ? family.Name : null,
+        FamilyKey = family.Name,
+        Rest = family.Name is null,
+        Count = family.Count,
+        Since = new Moment(family.SinceMs),
+        Error = family.Causes.AreSeveral ? null : ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
+        Causes = family.Causes.Largest,
+        OtherCauses = family.Causes.Others,
+        Tasks = family.Tasks,
+    };
+
+    /// <summary>Shows a family that has only one affected task as that task, with the actions of its run.</summary>
+    private static Finding AsTask(Finding found, TaskTime? run) =>
+        found with { Name = found.Tasks!.First().Name, Family = null, Match = null, Run = run, Actions = run?.Actions };
+
+    private UndoneFamily[] Find(Undone what) =>
+        scope.Runs.FindUndone(new(what) { LateAfter = scope.LateAfter(), Slots = scope.Slots });
+
+    /// <summary>The cause is a late node, which has its own alert. A team sees neither.</summary>
+    private Finding OfWaiting(UndoneFamily family) => Of(TaskProblems.RunsWaiting, family) with
+    {
+        Detail = family.Traits.HasFlag(UndoneTraits.HostIsFull) ? Findings.OfHost : Findings.OfNode,
+        Endpoint = family.Example.Endpoint,
+        CausedBy = ClusterProblems.RunsLate.Name,
+        Severity = family.Part switch
+        {
+            UndonePart.Problem => scope.Team is null ? Severity.WithoutAlert : Severity.Problem,
+            _ => Severity.Notice,
+        },
+    };
+
+    private Finding OfPaused(UndoneFamily family)
+    {
+        // A pause is a problem only if the time of its runs is running out.
+        var found = Of(TaskProblems.RunsPaused, family) with { RunningOut = family.IsProblem };
+
+        // The runs wait in a paused queue that this key cannot resume, so there is no action.
+        if (family.Traits.HasFlag(UndoneTraits.InForeignQueue))
+            return found with { Detail = Findings.OfQueue, RunningOut = false };
+
+        var isByRestore = family.Traits.HasFlag(UndoneTraits.PausedByRestore);
+        var pauses = family.Pauses;
+        var resume = pauses.HoldFurtherTasks
+            ? null
+            : ActionOf(OtherActions.ResumeAll, "resume", Undone.Paused, family) ?? ResumeByName(family);
+        return found with
+        {
+            Detail = isByRestore ? TaskWords.PausedByRestore : null,
+            Until = Moment.OrNull(pauses.UntilMs),
+            AtRisk = pauses.AtRisk,
+            MatchSelectsSame = family.MatchSelectsSame,
+            PausedWithOthers = pauses.HoldFurtherTasks,
+            PauseTime = Moment.OrNull(pauses.OnlyPauseMs),
+            Actions = resume is null ? null : [resume],
+        };
+    }
+
+    /// <summary>Returns an action that lists the tasks one by one. Null if they are too many for a message.</summary>
+    private static NextStep? ResumeByName(UndoneFamily family) =>
+        family.Name is null || family.Count > Findings.MaxNamedTasks ? null : new()
+        {
+            Action = OtherActions.ResumeAll,
+            Command = CommandLines.ForTasks("resume", family.Tasks),
+            Filter = new() { TaskIds = [.. family.Tasks.Select(static task => task.TaskId)] },
+        };
+
+    private Finding OfExpired(UndoneFamily family)
+    {
+        var found = Of(TaskProblems.RunsExpired, family);
+        if (found.Rest)
+            return found;
+
+        var task = scope.Tasks.Find(family.Example.Task);
+        found = found with { Queue = family.Queue, MatchSelectsSame = family.MatchSelectsSame };
+        if (family.Tasks.Count == 1 && task is not null)
+            return AsTask(found, ExampleRunOf(task, family));
+
+        var dismiss = ActionOf(OtherActions.DismissAll, "dismiss", Undone.Expired, family);
+        return found with { Actions = dismiss is null ? null : [dismiss] };
+    }
+
+    private Finding OfFailedRetry(UndoneFamily family)
+    {
+        var found = Of(TaskProblems.RetryFailed, family);
+        return !found.Rest && scope.Tasks.Find(family.Example.Task) is { } task
+            ? AsTask(found, ExampleRunOf(task, family))
+            : found;
+    }
+
+    private Finding OfFailed(UndoneFamily family)
+    {
+        var found = Of(TaskProblems.TasksFailing, family);
+        if (found.Rest)
+            return found;
+
+        var run = scope.Tasks.Find(family.Example.Task) is { } task ? FailedRunOf(task) : null;
+        if (StoredErrors.Is(found.Error, RunErrors.NeverSent))
+            found = found with { Queue = family.Queue };
+        if (family.Count == 1)
+            return AsTask(found, run);
+
+        var retry = RetryAllOf(family, run);
+        var dismiss = DismissAllOf(family, run);
+        return found with
+        {
+            // Beside a command, the detail is the beginning that all names share, such as "order/".
+            Detail = retry?.Command is null ? null : ResponseValue.OrNull(family.Name!.Split('*')[0]),
+            Run = family.Causes.AreSeveral ? null : run,
+            Actions = [.. new[] { retry, dismiss }.OfType<NextStep>()],
+        };
+    }
+
+    /// <summary>
+    /// If any run of the family can be retried, its example is such a run. So the example alone decides.
+    /// </summary>
+    private NextStep? RetryAllOf(UndoneFamily family, TaskTime? example)
+    {
+        if (example?.Next?.Action != NextActions.Retry)
+            return null;
+
+        // If a person must decide first, the action has its filter, but no command to paste.
+        var retry = ActionOf(OtherActions.RetryAll, "retry", Undone.Failed, family);
+        var needsDecision = family.Traits.HasFlag(UndoneTraits.NeedsDecision);
+        return retry is not null && needsDecision ? retry with { Command = null } : retry;
+    }
+
+    private NextStep? DismissAllOf(UndoneFamily family, TaskTime? example)
+    {
+        // Monday's run may be past its deadline while Tuesday's run is still needed. A person who wants to dismiss
+        // Monday's run must not dismiss Tuesday's run with it.
+        var isMixed = family.Traits.HasFlag(UndoneTraits.PastDeadline | UndoneTraits.InTime);
+        var canDismiss = !isMixed && example is { Repair: not RepairWords.Wait };
+        return canDismiss ? ActionOf(OtherActions.DismissAll, "dismiss", Undone.Failed, family) : null;
+    }
+
+    private TaskTime ExampleRunOf(TaskRecord task, UndoneFamily family) =>
+        scope.Reports.Of(task, scope.Tasks.AccountOf(task).At(family.Example.Last!.ScheduledMs));
+
+    private TaskTime? FailedRunOf(TaskRecord task) => scope.Reports.OfFailure(scope.Tasks.AccountOf(task));
+
+    /// <summary>
+    /// Returns an action for a whole family, or null if it would reach other tasks too. The command includes the team's
+    /// prefix, because somebody with a wider key may type the command from a team's alert.
+    /// </summary>
+    private NextStep? ActionOf(string action, string verb, Undone what, UndoneFamily family) =>
+        UndoneFilters.Of(what, family) is not { } filter ? null : new()
+        {
+            Action = action,
+            Command = CommandLines.ForFamily(
+                verb, family.MatchSelectsSame ? filter with { Match = family.Name } : filter, scope.Team?.Text),
+            Filter = filter,
+        };
+}

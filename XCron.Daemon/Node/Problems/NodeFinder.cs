@@ -1,0 +1,131 @@
+using System.Globalization;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.StatusMessages;
+using static XCron.Daemon.StatusMessages.ClusterProblems;
+
+namespace XCron.Daemon.Node.Problems;
+
+/// <summary>
+/// Finds the problems and notices of each member. The limit for the end of a problem differs from that for its
+/// beginning. Otherwise, a value near the limit would cause a message every minute.
+/// </summary>
+internal static class NodeFinder
+{
+    private const double NearlyFullPercent = 10;
+    private const double SpaceAgainPercent = 12;
+    private const int FailedBackups = 2;
+    private const int OnTimeDivisor = 2;
+
+    private static readonly TimeSpan MaxClockOffset = TimeSpan.FromSeconds(1);
+
+    public static IEnumerable<Finding> Find(ClusterFigures cluster, ProblemScope scope) =>
+        from member in cluster.Members
+        from found in FindOfPresence(member, scope).Concat(FindOfWork(member, scope))
+            .Concat(FindOfSettings(member, cluster))
+        select found with
+        {
+            Name = member.Host,
+            NodeId = member.Id.Value,
+            Detail = ProblemKinds.Of(found).Figures?.Invoke(found)?.English ?? found.Detail,
+        };
+
+    private static IEnumerable<Finding> FindOfPresence(MemberFigures member, ProblemScope scope)
+    {
+        if (!member.IsUp || member.Presence != Presence.Heard)
+            yield return OfSilence(member, scope);
+        if (member.ClaimedFrom is { } other)
+            yield return NodeCloned.About(detail: other);
+        if (member.Stranger is { } stranger)
+            yield return Stranger.About(detail: stranger);
+        if (member.SecondCluster is { } advice)
+            yield return SecondCluster.About(detail: advice);
+
+        // A node that stops in order gets the alert member_gone if it stays down, and needs none before.
+        if (member.NotReady is { } cause && cause != member.SecondCluster)
+        {
+            var severity = cause == Findings.Stopping ? Severity.WithoutAlert : Severity.Problem;
+            yield return NodeNotReady.About(detail: cause) with { Severity = severity };
+        }
+
+        if (member.ClockOffset?.Duration() is { } offset && offset - member.ClockOffsetError > MaxClockOffset)
+            yield return ClockWrong.About(detail: offset.TotalSeconds.ToString("0.#", CultureInfo.InvariantCulture));
+        if (member.IsDrained)
+            yield return NodeDrained.About() with { Severity = Severity.Notice };
+    }
+
+    private static Finding OfSilence(MemberFigures member, ProblemScope scope)
+    {
+        // A node that has stopped can no longer say that it holds lost changes. Only its alert still knows.
+        var holdsLostChanges = member.Presence == Presence.HoldsLostChanges || scope.OpenAlerts.Any(alert =>
+            alert.Is(MemberGone) && alert.Name == member.Host && alert.Detail == Findings.HoldsLostChanges);
+        var isGone = member.Presence is not (Presence.Heard or Presence.InDoubt);
+        var isDown = isGone ? member.Presence == Presence.Down : !member.IsUp;
+        var detail = isDown ? null : Findings.NotDown;
+        var early = member.IsUp ? Severity.Fading : Severity.WithoutAlert;
+        return (member.IsUp ? MemberGone : NodeDown).About() with
+        {
+            Detail = holdsLostChanges ? Findings.HoldsLostChanges : detail,
+            Since = member.IsUp ? null : Moment.OrNull(member.SinceMs ?? 0),
+            Severity = isGone ? Severity.Problem : early,
+        };
+    }
+
+    /// <summary>What a member has not said is fading, because nobody knows whether it has ended.</summary>
+    private static IEnumerable<Finding> FindOfWork(MemberFigures member, ProblemScope scope)
+    {
+        var free = 100.0 * member.Machine?.DiskFreeBytes / member.Machine?.DiskTotalBytes;
+        if (free is not >= SpaceAgainPercent)
+        {
+            var percent = free >= 0 ? Math.Round(free.Value, 1) : (double?)null;
+            yield return ProblemOrFading(DiskNearlyFull.About() with { Percent = percent }, free < NearlyFullPercent);
+        }
+
+        var lateMs = member.LateMs ?? member.OldestOverdueMs;
+        var isOnTime = lateMs <= scope.LateAfter().TotalMilliseconds / OnTimeDivisor;
+        if (!isOnTime || member.MayBeLate)
+        {
+            var seconds = lateMs is { } ms ? OutageCatchUp.OwnSecondsOf(ms, scope.Tasks, scope.NowMs) : (long?)null;
+            yield return ProblemOrFading(RunsLate.About() with { Seconds = seconds }, member.LateMs is not null);
+        }
+
+        var missed = member.MissedServices;
+        if (missed != "")
+            yield return ProblemOrFading(NodeCannotReach.About(detail: missed), missed is not null);
+        var failed = member.FailedBackups;
+        if (failed != 0)
+            yield return ProblemOrFading(BackupFailing.About(detail: member.Backups?.Error), failed >= FailedBackups);
+        if (member.HistoryTrouble is { } trouble)
+            yield return trouble with { Severity = Severity.Notice };
+    }
+
+    private static IEnumerable<Finding> FindOfSettings(MemberFigures member, ClusterFigures cluster)
+    {
+        // A node without keys is the wrong one even if most nodes are like it.
+        if (member.IsApiGuarded == false && cluster.Members.Any(static other => other.IsApiGuarded == true))
+            yield return KeysMissing.About(detail: Findings.NoKeys);
+
+        // Settings differ while somebody changes them node by node, so that is only a notice until it alerts.
+        var noticeAtFirst = new Severity(Listing.Notice, AlertNeed.Begin) { IsProblemWhileAlerted = true };
+        if (member.OddSettings is not { } odd)
+            yield return SettingsDiffer.About() with { Severity = Severity.Fading };
+        else if (odd.Count > 0)
+            yield return SettingsDiffer.About(detail: string.Join(", ", odd)) with { Severity = noticeAtFirst };
+
+        if (member.RefusedAddresses.Count > 0)
+        {
+            var refused = string.Join(", ", member.RefusedAddresses);
+            yield return AddressesRefused.About(detail: refused) with { Severity = Severity.Notice };
+        }
+
+        if (member.NamesNoPeers && cluster.Members.Count > 1)
+        {
+            var others = from other in cluster.Members where other.Id != member.Id select $"\"{other.Host}\"";
+            var line = $"join = [{string.Join(", ", others)}]";
+            yield return JoinMissing.About(detail: line) with { Severity = Severity.Notice };
+        }
+    }
+
+    private static Finding ProblemOrFading(Finding found, bool isProblem) =>
+        found with { Severity = isProblem ? Severity.Problem : Severity.Fading };
+}

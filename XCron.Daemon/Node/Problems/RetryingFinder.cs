@@ -1,0 +1,78 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.StatusMessages;
+
+namespace XCron.Daemon.Node.Problems;
+
+/// <summary>
+/// Finds runs_retrying for each family. <see cref="RetryingRuns"/> has decided which runs are a problem, and only these
+/// begin an alert. The alert then stays open until the other runs of its family are done too.
+/// </summary>
+internal static class RetryingFinder
+{
+    public static IEnumerable<Finding> Find(ProblemScope scope)
+    {
+        var query = new UndoneQuery(Undone.Retrying) { LateAfter = scope.LateAfter(), AlsoSuspended = true };
+        var nowMs = scope.NowMs;
+        foreach (var family in scope.Runs.FindUndone(query).GroupBy(static part => part.Name))
+        {
+            var problem = Join(UndonePart.Problem);
+            var active = Join(UndonePart.Problem, UndonePart.Notice);
+            var all = Join(UndonePart.Problem, UndonePart.Notice, UndonePart.Suspended);
+            var quiet = Join(UndonePart.Quiet);
+
+            // The alert counts the runs that are a problem. Status counts all that are retrying.
+            if (problem.Count > 0)
+            {
+                var alert = new Severity(Listing.None, AlertNeed.Begin);
+                yield return Of(problem, nowMs) with { Severity = alert, ActiveCount = 0 };
+            }
+
+            if (all.Count > 0)
+            {
+                var severity = new Severity(ListingOf(active), KeepsAlertOpen(all) ? AlertNeed.Keep : AlertNeed.None)
+                {
+                    IsProblemWhileAlerted = KeepsAlertOpen(active),
+                };
+                yield return Of(active.Count > 0 ? active : all, nowMs) with
+                {
+                    Severity = severity, ActiveCount = all.Count - all.Paused,
+                };
+            }
+
+            if (ListingOf(quiet) != Listing.None)
+                yield return Of(quiet, nowMs) with { Severity = Severity.Notice };
+
+            UndoneFamily Join(params UndonePart[] parts) =>
+                UndoneFamily.Join(family.Where(one => parts.Contains(one.Part)));
+        }
+
+        // Retries that are no problem are worth a notice if xcron holds them back, or if they have taken late_after.
+        Listing ListingOf(UndoneFamily runs)
+        {
+            if (runs.IsProblem)
+                return Listing.Problem;
+            return runs.AreRetriesHeldBack(nowMs) || HasLasted(runs, query.LateAfter) ? Listing.Notice : Listing.None;
+        }
+
+        // Runs that have only just begun to fail do not. A busy service with one bad instance always has some of those.
+        bool KeepsAlertOpen(UndoneFamily runs) => HasLasted(runs, query.LateAfter / 4);
+
+        bool HasLasted(UndoneFamily runs, TimeSpan length) => nowMs - runs.SinceMs >= length.TotalMilliseconds;
+    }
+
+    private static Finding Of(UndoneFamily family, long nowMs)
+    {
+        var found = FamilyFinder.Of(TaskProblems.RunsRetrying, family);
+        var works = !family.Traits.HasFlag(UndoneTraits.ServiceMayBeDown);
+        return found with
+        {
+            Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
+            Endpoint = family.Example.Endpoint,
+            UrlChanged = family.IsExampleAtFormerUrl,
+            Sparing = family.AreRetriesHeldBack(nowMs),
+            ServiceWorks = works,
+            CatchingUp = works && !family.IsProblem,
+        };
+    }
+}
