@@ -119,9 +119,12 @@ internal sealed class NotifierTests
             ]));
     }
 
-    [TestCase("no order a7f", "no order c0d", 1)]
+    [TestCase("no order 17", "no order 18", 1)]
+    [TestCase("timed out after 10 s", "timed out after 30 s", 1)]
+    [TestCase("the job failed: no stock", "the job failed: card declined", 2)]
+    [TestCase("code is 1001; expected 0", "code is 2002; expected 0", 2)]
     [TestCase("HTTP 500", "HTTP 404", 2)]
-    public async Task The_kind_of_its_error_is_the_cause_of_a_failure_in_a_family(string one, string other, int lines)
+    public async Task Failures_of_a_family_share_a_line_if_they_have_one_cause(string one, string other, int lines)
     {
         FailOrder(1, one);
         FailOrder(2, other);

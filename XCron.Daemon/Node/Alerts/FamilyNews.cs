@@ -8,7 +8,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>The same for all incidents of one family that have one cause, or that have ended in the same way.</summary>
-internal sealed record FamilyNews(FamilyName Name, TaskNews What, (int HttpStatus, int Work, string? ErrorKind) Cause)
+internal sealed record FamilyNews(FamilyName Name, TaskNews What, (int HttpStatus, int Work, string? Error) Cause)
 {
     public bool IsOver => What != TaskNews.Failed;
 
@@ -37,7 +37,7 @@ internal sealed record FamilyNews(FamilyName Name, TaskNews What, (int HttpStatu
 
     private static FamilyNews Of(Incident incident, FamilyName family) => AlertMessage.IsOver(incident)
         ? new(family, incident.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered, Cause: default)
-        : new(family, TaskNews.Failed, (incident.HttpStatus, incident.Work, StoredErrors.KindOf(incident.Detail)));
+        : new(family, TaskNews.Failed, (incident.HttpStatus, incident.Work, StoredErrors.GroupOf(incident.Detail)));
 
     private sealed class Members : IFamilyGroup<Members>
     {

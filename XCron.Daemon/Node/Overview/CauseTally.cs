@@ -6,26 +6,26 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Counts the failures of a group of tasks by their cause, which is a kind of error at an endpoint. The kind leaves out
-/// the values, so "timed out after 10 s" and "timed out after 30 s" are one cause. Not thread-safe.
+/// Counts the failures of a group of tasks by their cause, which is a group of errors at an endpoint. For example,
+/// "timed out after 10 s" and "timed out after 30 s" are one cause. Not thread-safe.
 /// </summary>
 internal sealed class CauseTally
 {
     private const int MaxListed = 5;
 
-    /// <summary>Limits the pairs of a kind and a host, and the texts whose kind is remembered.</summary>
+    /// <summary>Limits the pairs of a group and a host, and the texts whose group is remembered.</summary>
     private const int MaxCounted = 200;
 
     /// <summary>
-    /// A kind of error at more endpoints of one host is one cause at that host. That matters where each task has its
+    /// An error at more endpoints of one host is one cause at that host. That matters where each task has its
     /// own path, such as /price/red-shoes.
     /// </summary>
     private const int MaxEndpointsOfHost = 3;
 
-    private readonly Dictionary<(string Kind, string Host), List<Entry>> _entries = [];
+    private readonly Dictionary<(string Group, string Host), List<Entry>> _entries = [];
 
-    // Finding the kind of a text is slow, and most failures share a few texts.
-    private readonly Dictionary<string, string> _kinds = new(StringComparer.Ordinal);
+    // Finding the group of a text is slow, and most failures share a few texts.
+    private readonly Dictionary<string, string> _groups = new(StringComparer.Ordinal);
     private long _count;
 
     /// <summary>The largest causes first. Null if there is none.</summary>
@@ -37,7 +37,7 @@ internal sealed class CauseTally
             select new FailureCause
             {
                 Error = entry.Error,
-                ErrorKind = atHost.Key.Kind,
+                ErrorKind = StoredErrors.KindOf(entry.Error)!,
                 Endpoint = ResponseValue.OrNull(entry.Endpoint),
                 Count = entry.Count,
             }).Take(MaxListed),
@@ -52,43 +52,43 @@ internal sealed class CauseTally
     /// <param name="endpoint">Empty if the attempt went to an earlier URL of its task.</param>
     public void Add(FinishedRun attempt, string endpoint)
     {
-        if (KindOf(attempt.Error) is not { } kind)
+        if (GroupOf(attempt.Error) is not { } errors)
             return;
 
         _count++;
-        Add(kind, EndpointUrl.OriginOf(endpoint), new(endpoint, attempt.Error, attempt.EndMs, Count: 1));
+        Add(errors, EndpointUrl.OriginOf(endpoint), new(endpoint, attempt.Error, attempt.EndMs, Count: 1));
     }
 
     public void Add(CauseTally other)
     {
         _count += other._count;
-        foreach (var ((kind, host), entries) in other._entries)
+        foreach (var ((errors, host), entries) in other._entries)
         {
             foreach (var entry in entries)
-                Add(kind, host, entry);
+                Add(errors, host, entry);
         }
     }
 
     private static Entry Join(Entry one, Entry other) =>
         (other.EndMs > one.EndMs ? other : one) with { Count = one.Count + other.Count };
 
-    private string? KindOf(string error)
+    private string? GroupOf(string error)
     {
-        if (_kinds.TryGetValue(error, out var known))
+        if (_groups.TryGetValue(error, out var known))
             return known;
 
-        var kind = StoredErrors.KindOf(error);
-        if (kind is not null && _kinds.Count < MaxCounted)
-            _kinds[error] = kind;
-        return kind;
+        var errors = StoredErrors.GroupOf(error);
+        if (errors is not null && _groups.Count < MaxCounted)
+            _groups[error] = errors;
+        return errors;
     }
 
-    private void Add(string kind, string host, Entry added)
+    private void Add(string errors, string host, Entry added)
     {
-        if (_entries.Count == MaxCounted && !_entries.ContainsKey((kind, host)))
+        if (_entries.Count == MaxCounted && !_entries.ContainsKey((errors, host)))
             return;
 
-        var entries = CollectionsMarshal.GetValueRefOrAddDefault(_entries, (kind, host), out _) ??= [];
+        var entries = CollectionsMarshal.GetValueRefOrAddDefault(_entries, (errors, host), out _) ??= [];
         var index = entries.FindIndex(entry => entry.Endpoint == added.Endpoint);
         if (index >= 0)
             entries[index] = Join(entries[index], added);

@@ -30,7 +30,8 @@ internal static class RetryingFinder
 
             if (all.Count > 0)
             {
-                var severity = new Severity(ListingOf(active), KeepsAlertOpen(all) ? AlertNeed.Keep : AlertNeed.None)
+                var alert = all.IsProblem || KeepsAlertOpen(all) ? AlertNeed.Keep : AlertNeed.None;
+                var severity = new Severity(ListingOf(active), alert)
                 {
                     IsProblemWhileAlerted = KeepsAlertOpen(active),
                 };

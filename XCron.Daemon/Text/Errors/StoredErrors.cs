@@ -156,6 +156,23 @@ internal static class StoredErrors
         var (entry, _) => entry.Kind,
     };
 
+    /// <summary>
+    /// The same for errors that people take for one cause. That is their kind, unless a service or a worker has given
+    /// a reason. "order 17 not found" and "order 18 not found" are then one cause, but the codes 1001 and 2002 are two.
+    /// </summary>
+    public static string? GroupOf(string? error)
+    {
+        var kind = KindOf(error);
+        if (kind is not (Other or "expect" or "job_failed"))
+            return kind;
+        var reasons = CauseOf(error)?.Values ?? [error!];
+        return $"{kind} {string.Join(' ', reasons.Select(WithoutIds))}";
+
+        static string WithoutIds(string reason) => int.TryParse(reason, CultureInfo.InvariantCulture, out _)
+            ? reason
+            : string.Concat(reason.Where(static sign => !char.IsAsciiDigit(sign)));
+    }
+
     public static string InChinese(string error)
     {
         if (Read(error) is not var (entry, values))

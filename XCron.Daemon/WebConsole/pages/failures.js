@@ -117,7 +117,8 @@ export function open() {
       const open = all.filter(run => !run.dismissed);
       const isGrouped = (/** @type {Finding} */ { family, run, waits_for, count = 0 }) => !waits_for
         && count <= open.filter(one => family ? one.family === family : one.task_id === run?.task_id).length;
-      const lines = (status.data?.problems ?? [])
+      // The runs of a task with "alert": false are only notices, but they need a repair too.
+      const lines = [...status.data?.problems ?? [], ...status.data?.notices.filter(found => found.run) ?? []]
         .filter(found => NeedRepairs.includes(found.kind) && !found.caused_by && !found.rest && !isGrouped(found))
         .map(found => lineOf(status.data, found, after))
         .concat(retrying.data?.runs.map(lineOfRetrying) ?? []);
