@@ -62,10 +62,10 @@ internal sealed class FailureCauseTests : IDisposable
     }
 
     [Test]
-    public async Task Errors_that_differ_only_in_a_value_are_one_cause_with_the_latest_text()
+    public async Task Errors_that_differ_only_in_an_id_are_one_cause_with_the_latest_text()
     {
         const string Expects = """, "expect": {"paid": 0} """;
-        _world.Content = _ => new StringContent($$"""{"paid": {{_orders}} }""");
+        _world.Content = _ => new StringContent($$"""{"paid": "order {{_orders}}"}""");
         await FailAsync(1, "shop.test/cancel/200", callback: Expects);
         await FailAsync(1, "shop.test/cancel/200", callback: Expects);
 
@@ -73,6 +73,19 @@ internal sealed class FailureCauseTests : IDisposable
 
         Assert.That(CausesOf(found), Is.EqualTo([$"2 expect {Cancel}"]));
         Assert.That($"{found.GetProperty("causes")[0].GetProperty("error")}", Does.Contain("2"));
+    }
+
+    [Test]
+    public async Task Each_code_of_a_service_is_a_cause_of_its_own()
+    {
+        const string Expects = """, "expect": {"code": 0} """;
+        _world.Content = _ => new StringContent($$"""{"code": {{1000 + _orders}} }""");
+        await FailAsync(1, "shop.test/cancel/200", callback: Expects);
+        await FailAsync(1, "shop.test/cancel/200", callback: Expects);
+
+        var found = (await _world.FindingsAsync()).Single();
+
+        Assert.That(CausesOf(found), Is.EqualTo([$"1 expect {Cancel}", $"1 expect {Cancel}"]));
     }
 
     [Test]

@@ -74,7 +74,7 @@ internal sealed partial class ShopStoryTests
 
         await Expect(Find("h1")).ToContainTextAsync("problems need attention");
         await Expect(Find("#problems code:visible")).ToHaveCountAsync(0);
-        await _tab.ClickAsync("reports/revenue-by-hour");
+        await Find("#problems li h2 a", "reports/revenue-by-hour").ClickAsync();
         await Expect(Find("#attention")).ToContainTextAsync("sales_by_hour");
         await Expect(Find("#runs .failed")).ToHaveCountAsync(0);
     }

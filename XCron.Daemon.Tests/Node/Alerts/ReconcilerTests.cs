@@ -63,7 +63,8 @@ internal sealed class ReconcilerTests : IDisposable
         var told = new List<long>();
         foreach (var days in (int[])[3, 2])
         {
-            await _world.RestartAsync(downSeconds: days * 86_400);
+            _world.Clock.Advance(days * 86_400_000L);
+            await _world.PassAsync(1);
             told.Add((await OpenAfterMinutesAsync())!.Count);
         }
 
@@ -182,9 +183,10 @@ internal sealed class ReconcilerTests : IDisposable
     private void Start(ClusterVersion version)
     {
         _world = new(version);
-        _world.Log.Apply(TaskCommands.EncodeAlert(new() { Address = 1, Configured = { 1 } }));
+        _world.Log.Apply(TaskCommands.EncodeAlert(new() { NodeId = _world.Self.Node.Value, Configured = { 1 } }));
         _cluster = new(_world.Self.Node);
         _cluster.Members = [.. _cluster.Members, SetCluster.Member(Other, "b:1")];
+        _reconciler = new(_world.Parts.Problems, _world.Replica, _world.Self, new AlertOptions());
     }
 
     private void SetOwn(Func<MemberFigures, MemberFigures> change) =>
@@ -199,13 +201,6 @@ internal sealed class ReconcilerTests : IDisposable
 
     private async Task TurnForMinutesAsync()
     {
-        // A restart has given the shards to another node.
-        if (_reconciler is null || _cluster.Members[0].Id != _world.Self.Node)
-        {
-            SetOwn(own => _cluster.Members[0] with { Id = own.Id });
-            _reconciler = new(_world.Parts.Problems, _world.Replica, _world.Self, new AlertOptions());
-        }
-
         for (var second = 0; second < 300; second += 10)
         {
             _world.Clock.Advance(10_000);

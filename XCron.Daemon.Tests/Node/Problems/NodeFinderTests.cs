@@ -268,6 +268,7 @@ internal sealed class NodeFinderTests
             Assert.That(await TurnAsync(), Is.EqualTo(["member_gone b:1: "]));
         }
 
+        _log.Apply(TaskCommands.EncodeAlert(new() { NodeId = Self.Node.Value, Configured = { Address.Hash } }));
         var newsBefore = _log.Tasks.Alerts.News;
         _other = down with { IsReached = true, HoldsLostChanges = true };
         await TurnAsync();
@@ -311,7 +312,7 @@ internal sealed class NodeFinderTests
         await _cluster.TurnAsync(_reconciler);
         return
         [
-            .. _log.Tasks.Alerts.Incidents.Where(static incident => incident.Closed == 0)
+            .. _log.Tasks.Alerts.Incidents.Where(static incident => incident.Closed == 0 && incident.Kind.IsOfNode())
                 .Select(static incident => $"{incident.ToFinding().Kind} {incident.Name}: {incident.Detail}"),
         ];
     }

@@ -170,7 +170,7 @@ interface CreateTaskAnswer {
 }
 
 interface CreateTasksAnswerResults {
-  code: number; reason?: string; message?: string; task_id?: string; existing?: boolean; state?: string;
+  code: number; reason?: string; message?: string; field?: string; task_id?: string; existing?: boolean; state?: string;
   replaced?: boolean; warnings?: string[];
 }
 
@@ -201,7 +201,7 @@ interface ChangeTasksAnswer {
 
 interface ApplyAnswerErrors {
   kind: string; index: number | null; name: string | null; field: string | null; code: number; reason?: string;
-  message: string;
+  message: string; duplicate_of?: number;
 }
 
 interface ApplyAnswer {
@@ -311,7 +311,8 @@ interface PreviewScheduleAnswer {
 }
 
 interface ImportAnswerErrors {
-  line: number; code: number; reason?: string; message: string; replaceable?: boolean; unsettled?: number;
+  line: number; code: number; reason?: string; message: string; field?: string; replaceable?: boolean;
+  unsettled?: number;
 }
 
 interface ImportAnswerOverdueTasks {
@@ -329,8 +330,9 @@ interface ImportAnswerOthers {
 
 interface ImportAnswer {
   dry_run: boolean; lines: number; created: number; unchanged: number; finished: number; failed: number;
-  errors: ImportAnswerErrors[]; overdue: number; overdue_tasks: ImportAnswerOverdueTasks[]; one_time: number;
-  replaced?: number; replaced_tasks?: ImportAnswerReplacedTasks[]; others?: ImportAnswerOthers[]; warnings?: string[];
+  errors: ImportAnswerErrors[]; stop?: ImportAnswerErrors; overdue: number; overdue_tasks: ImportAnswerOverdueTasks[];
+  one_time: number; replaced?: number; replaced_tasks?: ImportAnswerReplacedTasks[]; others?: ImportAnswerOthers[];
+  warnings?: string[];
 }
 
 interface ClusterAnswerBrokenLinks {
