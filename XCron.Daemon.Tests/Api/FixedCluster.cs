@@ -1,4 +1,3 @@
-using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Raft;

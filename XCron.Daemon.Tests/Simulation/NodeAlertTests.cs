@@ -1,5 +1,4 @@
 using System.Text.Json;
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,6 +1,5 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Schedules;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,5 +1,4 @@
 using XCron.Daemon.Api.Backups;
-using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;

@@ -1,4 +1,3 @@
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Tests.Node.Firing;
 using static XCron.Daemon.Tests.Node.History.HistoryNode;

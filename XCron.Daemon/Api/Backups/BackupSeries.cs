@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
-using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.BackupStores;
 using XCron.Daemon.Node.Diagnostics;

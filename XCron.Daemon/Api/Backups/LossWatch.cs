@@ -1,4 +1,3 @@
-using XCron.Daemon.Api.Operations;
 using XCron.Daemon.BackupStores;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;

@@ -3,7 +3,6 @@ using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
-using XCron.Raft;
 
 namespace XCron.Daemon.Node.Alerts;
 

@@ -19,7 +19,6 @@ internal sealed class AlertMessage
     private const int MaxListedInShort = 5;
 
     private readonly AlertOptions _options;
-    private readonly ITaskReader? _tasks;
     private readonly long _nowMs;
     private readonly Dictionary<Incident, TaskAlert> _details = new(ReferenceEqualityComparer.Instance);
 
@@ -30,7 +29,6 @@ internal sealed class AlertMessage
     {
         News = news;
         _options = options;
-        _tasks = tasks;
         _nowMs = nowMs;
         foreach (var incident in Incidents.Where(static one => one.IsOfTask()))
             _details[incident] = new TaskAlert(incident, tasks, options, nowMs, team);

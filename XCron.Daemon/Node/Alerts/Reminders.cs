@@ -1,4 +1,3 @@
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;

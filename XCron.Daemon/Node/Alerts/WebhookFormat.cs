@@ -1,5 +1,4 @@
 using System.Text.Json;
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;

@@ -1,9 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
-using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;

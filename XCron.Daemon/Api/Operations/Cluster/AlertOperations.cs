@@ -10,7 +10,6 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
-using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;

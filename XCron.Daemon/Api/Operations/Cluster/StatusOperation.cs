@@ -1,4 +1,3 @@
-using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;

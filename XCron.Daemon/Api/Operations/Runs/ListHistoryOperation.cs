@@ -6,7 +6,6 @@ using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
-using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.History;

@@ -5,7 +5,6 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
