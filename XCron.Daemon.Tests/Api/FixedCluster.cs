@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
+using XCron.Daemon.Tests.Node.Alerts;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;
@@ -24,39 +25,24 @@ internal sealed class FixedCluster : IClusterView
         Version = ClusterVersion.V03,
         Members =
         [
-            new MemberFigures
+            SetCluster.Member(new NodeId(1), "10.0.0.1:8899").Showing(static shown => shown with
             {
-                Id = new NodeId(1),
-                Host = "10.0.0.1:8899",
                 HttpHost = "10.0.0.1:8000",
-                Lost = Lost,
                 Role = "follower",
-                IsVoter = true,
                 Term = 3,
                 CommitIndex = 12,
                 AppliedIndex = 11,
                 Lag = 1,
                 Shards = 128,
-                IsUp = true,
-                SinceMs = FixedTime.StartMs,
+                Since = new(FixedTime.StartMs),
                 Version = "0.2.0",
-                ClockOffset = TimeSpan.FromMilliseconds(-1500),
-                ClockOffsetError = TimeSpan.FromMilliseconds(0.3),
-                Machine = new MachineLoad
-                {
-                    CpuShare = 0.25,
-                    MemoryTotalBytes = 8,
-                    MemoryAvailableBytes = 4,
-                    DiskTotalBytes = 100,
-                    DiskFreeBytes = 50,
-                    Load = 0.5,
-                    ProcessResidentBytes = 1,
-                },
-            },
-            new MemberFigures
-            {
-                Id = new NodeId(2), Host = "10.0.0.2:8899", Role = "leader", IsVoter = true, Shards = 128, IsUp = false,
-            },
+                ClockOffset = -1.5m,
+                ClockOffsetError = 0.0003m,
+                Machine = shown.Machine! with { Cpu = 0.25, MemoryTotal = 8, MemoryAvailable = 4, Load = 0.5 },
+            }) with { Lost = Lost },
+            SetCluster.Member(new NodeId(2), "10.0.0.2:8899").Down()
+                .Showing(static shown => shown with { Role = "leader", Shards = 128, Machine = null })
+                with { Presence = Presence.InDoubt },
         ],
     };
 

@@ -155,12 +155,6 @@ internal sealed class ClusterView(
     private static LostCluster MessageOf(LostBackup lost) =>
         new() { Cluster = lost.Cluster, Location = lost.Location, TimeMs = lost.Time.UnixMs, OldestMs = lost.OldestMs };
 
-    private static MemberCertificate[] CertificatesOf(NodeCondition condition) =>
-    [
-        .. condition.Certificates.Select(end => new MemberCertificate(
-            end.Key, condition.CertificateStarts.TryGetValue(end.Key, out var startMs) ? startMs : null, end.Value)),
-    ];
-
     private static ulong IdOf(SeatClaim claim) => claim.Member.Id.Value;
 
     /// <summary>
@@ -279,7 +273,7 @@ internal sealed class ClusterView(
         var broken =
             from caller in members
             from called in members
-            where called.IsUp && !HasJustStarted(answers.GetValueOrDefault(called.Id))
+            where called.Shown.Up && !HasJustStarted(answers.GetValueOrDefault(called.Id))
             let error = LinkErrorOf(answers.GetValueOrDefault(caller.Id), called.Id)
             where error is { Length: > 0 }
             select new BrokenLink { From = caller.Host, To = called.Host, Error = error };
@@ -297,8 +291,8 @@ internal sealed class ClusterView(
             IsMemoryFull = Memory.IsFull,
             FollowsAnother = tasks.Start.FollowsAnother,
             CanLose = FailureTolerance.Of(
-                members.Count(static member => member.IsVoter),
-                [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
+                members.Count(static member => member.Shown.Voter),
+                [.. members.Where(static one => one.Shown.Voter && one.FollowsLog).Select(static one => one.Id)],
                 isBroken: (caller, called) =>
                     caller != called && !ReportsWorkingLink(LatestOf(caller, answers), called)),
         };
@@ -323,60 +317,14 @@ internal sealed class ClusterView(
 
     private MemberFigures FiguresOf(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
     {
-        var heard = liveness.Find(member.Id);
-        var answer = answers.GetValueOrDefault(member.Id);
-        var condition = answer?.Reply.Condition;
-        var isUp = !liveness.IsSilent(member.Id) || IsReached(member.Id, answers.Values);
-        return new MemberFigures
+        var condition = answers.GetValueOrDefault(member.Id)?.Reply.Condition;
+        return new MemberFigures(member.Id, ResponseOf(status, member, answers), condition)
         {
-            Id = member.Id,
-            Host = member.Address,
-            HttpHost = answer?.Reply.HttpAddress,
-            Role = RoleOf(status, member),
-            IsVoter = member.Suffrage == Suffrage.Voter,
-            Term = isUp ? status.Term.Value : null,
-            CommitIndex = answer?.Reply.CommitIndex,
-            AppliedIndex = answer?.Reply.AppliedIndex,
-            Lag = answer is null ? null : Math.Max(0, status.Commit.Value - answer.Reply.AppliedIndex),
-            Shards = tasks.Ownership.Owners.Count(owner => owner.Node == member.Id),
-            IsUp = isUp,
-            SinceMs = isUp ? answer?.Reply.StartedMs : heard?.Session.LastRenewal.NowMs,
-            HasAnswered = answer is not null,
             Presence = _silences.Of(member.Id),
-            Version = answer?.Reply.Version,
-            ClockOffset = answer?.ClockOffset,
-            ClockOffsetError = answer?.ClockOffsetError,
-            Machine = answer is null ? null : LoadOf(answer.Reply.Machine),
-            IsDrained = tasks.Ownership.Drained.Contains(member.Id),
             FollowsLog = condition?.FollowsLog ?? Renews(member.Id),
-            NotReady = WhyNotReady(member.Id, condition, isUp),
-            Stranger = answer is null ? poll.StrangerAt(member.Id) : null,
-            SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
-            NamesNoPeers = condition is { NamesNoPeers: true },
             IsApiGuarded = LatestOf(member.Id, answers)?.IsApiGuarded,
-            IsPeerPortOpen = condition is { IsPeerPortOpen: true },
-            RefusedAddresses = condition?.RefusedAddresses ?? [],
-            OddSettings = condition is { AreSettingsUnknown: false } ? condition.OddSettings : null,
-            IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
-            OldestOverdueMs = condition is { HasOldestOverdueMs: true } ? condition.OldestOverdueMs : null,
-            LateMs = condition is { LateMs: > 0 } ? condition.LateMs : null,
-            MayBeLate = condition is { MayBeLate: true },
-            MissedServices = condition is { HasMissedServices: true } ? condition.MissedServices : null,
-            FailedBackups = condition switch
-            {
-                { Backups: null } => 0,
-                { Backups.HasFailures: true } => condition.Backups.Failures,
-                _ => null,
-            },
-            Certificates = condition is null ? [] : CertificatesOf(condition),
-            HistoryTrouble = condition?.HistoryTrouble is not { } history ? null : new Finding
-            {
-                Kind = history.Kind,
-                Name = member.Address,
-                Detail = ResponseValue.OrNull(history.Detail),
-                Until = Moment.OrNull(history.UntilMs),
-            },
+
             // The IP address of another process that claims to be this member, if any node has met one.
             ClaimedFrom = answers.Values.Select(any => any.Reply.Condition?.Claims.GetValueOrDefault(member.Id.Value))
                 .OfType<string>().Min(StringComparer.Ordinal),
@@ -389,6 +337,38 @@ internal sealed class ClusterView(
                    where !tasks.Start.HasSettled(lost.Cluster, lost.OldestMs)
                    select new LostBackup(lost.Cluster, lost.Location, new Moment(lost.TimeMs)),
             ],
+        };
+    }
+
+    private MemberResponse ResponseOf(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
+    {
+        var answer = answers.GetValueOrDefault(member.Id);
+        var condition = answer?.Reply.Condition;
+        var isUp = !liveness.IsSilent(member.Id) || IsReached(member.Id, answers.Values);
+        var sinceMs = isUp ? answer?.Reply.StartedMs : liveness.Find(member.Id)?.Session.LastRenewal.NowMs;
+        return new MemberResponse
+        {
+            Host = member.Address,
+            HttpHost = answer?.Reply.HttpAddress,
+            Id = member.Id.ToString(),
+            Role = RoleOf(status, member),
+            Voter = member.Suffrage == Suffrage.Voter,
+            Term = isUp ? status.Term.Value : null,
+            CommitIndex = answer?.Reply.CommitIndex,
+            AppliedIndex = answer?.Reply.AppliedIndex,
+            Lag = answer is null ? null : Math.Max(0, status.Commit.Value - answer.Reply.AppliedIndex),
+            Shards = tasks.Ownership.Owners.Count(owner => owner.Node == member.Id),
+            Up = isUp,
+            Since = Moment.OrNull(sinceMs ?? 0),
+            Version = answer?.Reply.Version,
+            ClockOffset = SecondsOf(answer?.ClockOffset),
+            ClockOffsetError = SecondsOf(answer?.ClockOffsetError),
+            Machine = answer is null ? null : MachineReports.ResponseOf(answer.Reply.Machine),
+            Drained = tasks.Ownership.Drained.Contains(member.Id),
+            NotReady = WhyNotReady(member.Id, condition, isUp),
+            Stranger = answer is null ? poll.StrangerAt(member.Id) : null,
+            SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
+            SettingsDiffer = condition is { OddSettings.Count: > 0 } ? condition.OddSettings : null,
             Backups = condition?.Backups is { } own
                 ? new MemberBackups { Newest = Moment.OrNull(own.NewestMs), Error = ResponseValue.OrNull(own.Error) }
                 : null,
@@ -413,14 +393,6 @@ internal sealed class ClusterView(
         return isCampaigning ? "candidate" : "follower";
     }
 
-    private static MachineLoad LoadOf(MachineFigures machine) => new()
-    {
-        CpuShare = machine.CpuShare,
-        MemoryTotalBytes = machine.MemoryTotalBytes,
-        MemoryAvailableBytes = machine.MemoryAvailableBytes,
-        DiskTotalBytes = machine.DiskTotalBytes,
-        DiskFreeBytes = machine.DiskFreeBytes,
-        Load = machine.Load1M,
-        ProcessResidentBytes = machine.ProcessResidentBytes,
-    };
+    private static decimal? SecondsOf(TimeSpan? value) =>
+        value is { } span ? decimal.Round((decimal)span.Ticks / TimeSpan.TicksPerSecond, 4) : null;
 }

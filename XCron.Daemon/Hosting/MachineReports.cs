@@ -1,3 +1,4 @@
+using XCron.Daemon.Contract;
 using MachineFigures = XCron.Daemon.Node.Diagnostics.MachineFigures;
 
 namespace XCron.Daemon.Hosting;
@@ -14,5 +15,16 @@ internal static class MachineReports
         DiskFreeBytes = figures.DiskFreeBytes ?? 0,
         Load1M = figures.Load1M ?? 0,
         ProcessResidentBytes = figures.ProcessResidentBytes ?? 0,
+    };
+
+    public static MachineResponse ResponseOf(Proto.Cluster.MachineFigures machine) => new()
+    {
+        Cpu = machine.CpuShare,
+        MemoryTotal = machine.MemoryTotalBytes,
+        MemoryAvailable = machine.MemoryAvailableBytes,
+        DiskTotal = machine.DiskTotalBytes,
+        DiskFree = machine.DiskFreeBytes,
+        Load = machine.Load1M,
+        ProcessMemory = machine.ProcessResidentBytes,
     };
 }

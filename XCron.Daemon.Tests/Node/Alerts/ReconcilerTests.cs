@@ -9,6 +9,7 @@ using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.Jobs;
+using XCron.Proto.Cluster;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -32,7 +33,7 @@ internal sealed class ReconcilerTests : IDisposable
     [Test]
     public async Task A_certificate_that_has_expired_is_news_once_and_no_longer_called_expiring()
     {
-        SetOwn(own => own with { Certificates = [new("tls.peer_cert", 0, _world.Clock.NowMs + 400_000)] });
+        SetOwn(own => own.Saying(said => said.Certificates["tls.peer_cert"] = _world.Clock.NowMs + 400_000));
 
         Assert.That((await OpenAfterMinutesAsync())!.Expired, Is.False);
         Assert.That((await OpenAfterMinutesAsync())!.Expired, Is.True);
@@ -75,7 +76,7 @@ internal sealed class ReconcilerTests : IDisposable
     [TestCase(Presence.Silent, ExpectedResult = "member_gone")]
     public async Task<string> A_node_that_is_not_ready_alerts_unless_its_silence_does(Presence presence)
     {
-        SetOther(other => other with { NotReady = "the disk hangs", Presence = presence });
+        SetOther(one => one.Showing(static shown => shown with { NotReady = "it hangs" }) with { Presence = presence });
 
         return (await OpenAfterMinutesAsync())!.Kind;
     }
@@ -83,10 +84,10 @@ internal sealed class ReconcilerTests : IDisposable
     [Test]
     public async Task A_problem_that_only_a_member_knows_has_no_all_clear_while_that_is_silent([Values] bool answers)
     {
-        SetOther(static one => one with { ClockOffset = TimeSpan.FromSeconds(5), ClockOffsetError = TimeSpan.Zero });
+        SetOther(static one => one.Showing(static shown => shown with { ClockOffset = 5, ClockOffsetError = 0 }));
         await OpenAfterMinutesAsync();
 
-        SetOther(other => other with { HasAnswered = answers, Presence = answers ? Presence.Silent : Presence.Heard });
+        SetOther(other => answers ? other with { Presence = Presence.Silent } : other with { Condition = null });
         await TurnForMinutesAsync();
         var whileSilent = _world.Tasks.OpenIncidents.Select(static one => one.ToFinding().Kind).ToArray();
         SetOther(static other => other);
@@ -101,7 +102,7 @@ internal sealed class ReconcilerTests : IDisposable
         SetOther(static other => other with { Lost = [new("5f2c81d0", "/backups/x", new(1))] });
         await OpenAfterMinutesAsync();
 
-        SetOther(static other => other with { HasAnswered = false });
+        SetOther(static other => other with { Condition = null });
         Assert.That((await OpenAfterMinutesAsync())!.Kind, Is.EqualTo("data_lost"));
 
         SetOther(static other => other);
@@ -112,7 +113,7 @@ internal sealed class ReconcilerTests : IDisposable
     public async Task The_alert_for_a_death_has_the_time_that_the_cluster_shows()
     {
         var diedMs = _world.Clock.NowMs - 31_000;
-        SetOther(other => other with { IsUp = false, HasAnswered = false, SinceMs = diedMs, Presence = Presence.Down });
+        SetOther(other => other.Down(diedMs));
 
         var alert = await OpenAfterMinutesAsync();
 
@@ -146,12 +147,10 @@ internal sealed class ReconcilerTests : IDisposable
         await ReportAsync(IncidentKind.SettingsDiffer, self, "a:1", "timezone");
         await ReportAsync(IncidentKind.MemberGone, Other.Value, "b:1", "");
         await ReportAsync(IncidentKind.CalendarEnding, (ulong)StoredCalendar.HashOf("cn"u8), "cn", "2027-01-10");
-        SetOwn(static own => own with
-        {
-            Machine = SetCluster.WithFree(7), LateMs = 90_000, FailedBackups = 3, MissedServices = "http://pay",
-            Backups = new() { Newest = null, Error = "HTTP 403" }, OddSettings = ["timezone"],
-        });
-        SetOther(static other => other with { IsUp = false, HasAnswered = false, Presence = Presence.Down });
+        SetOwn(static own => own.WithFreeDisk(7).WithBackups(failures: 3, "HTTP 403")
+            .Saying(static said => said.MergeFrom(new NodeCondition { LateMs = 90_000, MissedServices = "http://pay" }))
+            .Showing(static shown => shown with { SettingsDiffer = ["timezone"] }));
+        SetOther(static other => other.Down());
         var reported = _world.Tasks.Alerts.Incidents.ToArray();
 
         await TurnForMinutesAsync();
@@ -172,7 +171,7 @@ internal sealed class ReconcilerTests : IDisposable
     {
         _world.Dispose();
         Start(version);
-        SetOwn(static own => own with { Machine = SetCluster.WithFree(7) });
+        SetOwn(static own => own.WithFreeDisk(7));
 
         var alert = await OpenAfterMinutesAsync();
 

@@ -1,9 +1,11 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Node.Problems;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Api;
+using XCron.Proto.Cluster;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Alerts;
@@ -22,17 +24,16 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
 
     public bool MayHaveLostData => false;
 
-    public static MemberFigures Member(NodeId id, string host) => new()
+    public static MemberFigures Member(NodeId id, string host)
     {
-        Id = id, Host = host, Role = "", IsVoter = true, Shards = 0, IsUp = true, HasAnswered = true,
-        OldestOverdueMs = 0, Machine = WithFree(percent: 50),
-    };
-
-    public static MachineLoad WithFree(int percent) => new()
-    {
-        CpuShare = 0, MemoryTotalBytes = 1, MemoryAvailableBytes = 1, DiskTotalBytes = 100, DiskFreeBytes = percent,
-        Load = 0, ProcessResidentBytes = 1,
-    };
+        var shown = new MemberResponse
+        {
+            Host = host, HttpHost = null, Id = $"{id}", Role = "", Voter = true, Term = null, CommitIndex = null,
+            AppliedIndex = null, Lag = null, Shards = 0, Up = true, Since = null, Version = null, ClockOffset = null,
+            ClockOffsetError = null, Machine = null, Drained = false,
+        };
+        return new MemberFigures(id, shown, new() { MissedServices = "" }).WithFreeDisk(percent: 50);
+    }
 
     public static ProblemScope ScopeOf(ITaskReader tasks, TimeProvider time) =>
         new ApiHost().Parts.Problems with { Tasks = tasks, Runs = new RecentRuns(tasks) { Time = time }, Time = time };
@@ -52,4 +53,36 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
     };
 
     public Task TurnAsync(Reconciler reconciler) => reconciler.TurnAsync(Read(), () => IsUpToDate);
+}
+
+internal static class MemberChanges
+{
+    public static MemberFigures Showing(this MemberFigures member, Func<MemberResponse, MemberResponse> change) =>
+        member with { Shown = change(member.Shown) };
+
+    public static MemberFigures Saying(this MemberFigures member, Action<NodeCondition> change)
+    {
+        var condition = member.Condition!.Clone();
+        change(condition);
+        return member with { Condition = condition };
+    }
+
+    public static MemberFigures WithFreeDisk(this MemberFigures member, int percent) =>
+        member.Showing(shown => shown with
+        {
+            Machine = new()
+            {
+                Cpu = 0, MemoryTotal = 1, MemoryAvailable = 1, DiskTotal = 100, DiskFree = percent, Load = 0,
+                ProcessMemory = 1,
+            },
+        });
+
+    /// <param name="failures">Null before the first backup.</param>
+    public static MemberFigures WithBackups(this MemberFigures member, int? failures, string? error = null) => member
+        .Showing(shown => shown with { Backups = new() { Newest = null, Error = error } })
+        .Saying(said => said.Backups = failures is { } count ? new() { Failures = count } : new());
+
+    public static MemberFigures Down(this MemberFigures member, long? sinceMs = null) =>
+        member.Showing(shown => shown with { Up = false, Since = Moment.OrNull(sinceMs ?? 0) })
+            with { Condition = null, Presence = Presence.Down };
 }

@@ -1,5 +1,4 @@
 using XCron.Daemon.Node.Alerts;
-using XCron.Daemon.Node.Problems;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.Node.Alerts;

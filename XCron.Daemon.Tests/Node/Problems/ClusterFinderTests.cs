@@ -23,8 +23,11 @@ internal sealed class ClusterFinderTests
     public void Certificates_are_one_problem_for_their_last_quarter_between_3_and_14_days(
         int lifeDays, int daysLeft, int notices, int problems)
     {
-        var certificate = new MemberCertificate("tls.peer_cert", (daysLeft - lifeDays) * DayMs, daysLeft * DayMs);
-        var cluster = ClusterOf(member => member with { Certificates = [certificate] });
+        var cluster = ClusterOf(member => member.Saying(said =>
+        {
+            said.Certificates["tls.peer_cert"] = daysLeft * DayMs;
+            said.CertificateStarts["tls.peer_cert"] = (daysLeft - lifeDays) * DayMs;
+        }));
 
         var found = Find(cluster).ToLookup(static one => one.Severity);
 
@@ -36,25 +39,13 @@ internal sealed class ClusterFinderTests
             Is.EqualTo(problems / 3));
     }
 
-    [TestCase(13, ExpectedResult = 0)]
-    [TestCase(3, ExpectedResult = 3)]
-    public int Beside_a_member_that_reports_no_starts_certificates_are_problems_for_3_days(int daysLeft)
-    {
-        var cluster = ClusterOf(member => member with
-        {
-            Certificates = [new("tls.peer_cert", member.Host == "2" ? null : -365 * DayMs, daysLeft * DayMs)],
-        });
-
-        return Find(cluster).Count(static one => one.Severity == Severity.Problem);
-    }
-
     [TestCase("", false)]
     [TestCase("2", false)]
     [TestCase("1", true)]
     [TestCase("23", true)]
     public void Writes_are_refused_if_the_disk_of_the_leader_or_of_most_nodes_is_full(string full, bool isRefused)
     {
-        var cluster = ClusterOf(member => member with { IsDiskFull = full.Contains(member.Host) });
+        var cluster = ClusterOf(member => member.Saying(said => said.IsDiskFull = full.Contains(member.Host)));
 
         Assert.That(
             Find(cluster).Any(static one => one.Kind == "writes_refused"),

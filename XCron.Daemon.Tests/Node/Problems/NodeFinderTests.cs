@@ -87,42 +87,42 @@ internal sealed class NodeFinderTests
     [TestCase(false)]
     public async Task Two_failed_backups_are_an_incident_that_a_restart_does_not_end(bool areSwitchedOff)
     {
-        _own = _own with { FailedBackups = 1, Backups = new() { Newest = null, Error = "no space" } };
+        _own = _own.WithBackups(failures: 1, "no space");
         Assert.That(await TurnAsync(), Is.Empty);
-        _own = _own with { FailedBackups = 2 };
+        _own = _own.WithBackups(failures: 2, "no space");
         Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
-        _own = _own with { Backups = new() { Newest = null, Error = "no disk" } };
+        _own = _own.WithBackups(failures: 2, "no disk");
         await TurnAsync();
-        _own = _own with { FailedBackups = null, Backups = new() { Newest = null } };
+        _own = _own.WithBackups(failures: null);
         Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no disk"]));
-        _own = _own with { FailedBackups = 0, Backups = areSwitchedOff ? null : _own.Backups };
+        _own = areSwitchedOff ? SetCluster.Member(Self.Node, "a:1") : _own.WithBackups(failures: 0);
         Assert.That(await TurnAsync(), Is.Empty);
     }
 
     [Test]
     public async Task A_disk_that_is_nearly_full_is_an_incident_until_there_is_space()
     {
-        _own = _own with { Machine = SetCluster.WithFree(7) };
+        _own = _own.WithFreeDisk(7);
         Assert.That(await TurnAsync(), Is.EqualTo(new[] { "disk_nearly_full a:1: 7 % are free" }));
-        _own = _own with { Machine = SetCluster.WithFree(11) };
+        _own = _own.WithFreeDisk(11);
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
-        _own = _own with { Machine = null };
+        _own = _own.Showing(static shown => shown with { Machine = null });
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
-        _own = _own with { Machine = SetCluster.WithFree(20) };
+        _own = _own.WithFreeDisk(20);
         Assert.That(await TurnAsync(), Is.Empty);
     }
 
     [Test]
     public async Task The_incident_about_missed_services_follows_them_and_has_words_in_each_language()
     {
-        _own = _own with { MissedServices = "http://pay:80 (refused)" };
+        _own = _own.Saying(static said => said.MissedServices = "http://pay:80 (refused)");
         await TurnAsync();
-        _own = _own with { MissedServices = "http://shop:80 (refused)" };
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { $"node_cannot_reach a:1: {_own.MissedServices}" }));
+        _own = _own.Saying(static said => said.MissedServices = "http://shop:80 (refused)");
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "node_cannot_reach a:1: http://shop:80 (refused)" }));
         Assert.That(_log.Tasks.Alerts.Incidents.Single().HasNews);
-        Assert.That(TextIn(Language.English), Does.Contain($"It cannot reach {_own.MissedServices}."));
-        Assert.That(TextIn(Language.Chinese), Does.Contain($"无法访问：{_own.MissedServices}。"));
-        _own = _own with { MissedServices = "" };
+        Assert.That(TextIn(Language.English), Does.Contain("It cannot reach http://shop:80 (refused)."));
+        Assert.That(TextIn(Language.Chinese), Does.Contain("无法访问：http://shop:80 (refused)。"));
+        _own = _own.Saying(static said => said.MissedServices = "");
         Assert.That(await TurnAsync(), Is.Empty);
         Assert.That(TextIn(Language.English), Does.Contain("can reach its services again"));
 
@@ -133,7 +133,7 @@ internal sealed class NodeFinderTests
     [Test]
     public async Task A_stale_node_reports_only_its_disk_and_does_not_count_the_silence_of_that_time()
     {
-        _own = _own with { Machine = SetCluster.WithFree(5) };
+        _own = _own.WithFreeDisk(5);
         _other = _other! with { IsUp = false };
         await TurnAsync();
         _cluster.IsUpToDate = false;
@@ -202,9 +202,9 @@ internal sealed class NodeFinderTests
     [Test]
     public async Task Where_the_last_address_was_taken_out_nothing_waits_to_be_told()
     {
-        _own = _own with { Machine = SetCluster.WithFree(5) };
+        _own = _own.WithFreeDisk(5);
         await TurnAsync();
-        _own = _own with { Machine = SetCluster.WithFree(50) };
+        _own = _own.WithFreeDisk(50);
         await TurnAsync();
         Assert.That(_log.Tasks.Alerts.Incidents, Has.Count.EqualTo(1), "over, and not told");
 
@@ -300,14 +300,13 @@ internal sealed class NodeFinderTests
         else
             _lateness.NoteStale();
         var (lateMs, isUnknown) = _lateness.Verdict;
-        var own = _own with { OldestOverdueMs = overdueMs, LateMs = lateMs > 0 ? lateMs : null, MayBeLate = isUnknown };
+        var own = _own.Saying(said => (said.OldestOverdueMs, said.LateMs, said.MayBeLate) =
+            (overdueMs, lateMs, isUnknown));
         _cluster.Members = _other is null ? [own] :
         [
             own,
-            SetCluster.Member(_other.Id, "b:1") with
-            {
-                IsUp = _other.IsUp || _other.IsReached, Presence = _silences.Of(_other.Id),
-            },
+            SetCluster.Member(_other.Id, "b:1").Showing(shown => shown with { Up = _other.IsUp || _other.IsReached })
+                with { Presence = _silences.Of(_other.Id) },
         ];
         await _cluster.TurnAsync(_reconciler);
         return

@@ -310,9 +310,12 @@ internal sealed class EventFeed(
 
     /// <summary>A text that changes whenever readers need a new cluster event.</summary>
     private static string SummaryOf(ClusterFigures cluster) =>
-        $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(' ', cluster.Members.Select(
-            static member => $"{member.Id} {member.Host} {member.Role} {member.IsUp} {member.IsDrained} "
-                + $"{member.NotReady is null} {member.OddSettings?.Count ?? 0}"));
+        $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(
+            ' ',
+            from member in cluster.Members
+            let shown = member.Shown
+            select $"{shown.Id} {shown.Host} {shown.Role} {shown.Up} {shown.Drained} {shown.NotReady is null} "
+                + $"{shown.SettingsDiffer?.Count()}");
 
     private static void Write(ArrayBufferWriter<byte> message, string name, object data)
     {

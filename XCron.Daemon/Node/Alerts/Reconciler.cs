@@ -125,7 +125,7 @@ internal sealed class Reconciler
         // A member can answer calls although it is gone from the log, as when its disk hangs.
         var keys = open.Select(static one => one.Key).ToHashSet();
         var silent = cluster.Members
-            .Where(member => !member.HasAnswered || keys.Contains(new(IncidentKind.MemberGone, member.Id.Value)))
+            .Where(member => member.Condition is null || keys.Contains(new(IncidentKind.MemberGone, member.Id.Value)))
             .Select(static string? (member) => member.Host).ToHashSet();
         foreach (var (key, (_, gone)) in unmatched)
         {

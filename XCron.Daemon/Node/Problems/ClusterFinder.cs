@@ -2,6 +2,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
+using XCron.Proto.Cluster;
 using static XCron.Daemon.StatusMessages.ClusterProblems;
 
 namespace XCron.Daemon.Node.Problems;
@@ -35,7 +36,7 @@ internal static class ClusterFinder
     {
         foreach (var newest in cluster.Lost)
             yield return DataLost.About(newest.Cluster, newest.Location) with { Until = newest.Time };
-        if (scope.Team is not null || cluster.Members.All(static member => member.HasAnswered))
+        if (scope.Team is not null || cluster.Members.All(static member => member.Condition is not null))
             yield break;
 
         // A silent member can be the one that has found the backups. A restore and an accepted loss are in the log.
@@ -59,7 +60,9 @@ internal static class ClusterFinder
         yield return WritesFailing.About(failing is [var only] ? only.Host : null) with
         {
             Since = new Moment(failing.Min(static member => member.WritesFailSinceMs!.Value)),
-            CausedBy = Array.TrueForAll(failing, static one => one.NotReady is not null) ? NodeNotReady.Name : null,
+            CausedBy = Array.TrueForAll(failing, static one => one.Shown.NotReady is not null)
+                ? NodeNotReady.Name
+                : null,
         };
     }
 
@@ -71,7 +74,7 @@ internal static class ClusterFinder
 
     private static IEnumerable<Finding> FindOpenPeerPorts(ClusterFigures cluster)
     {
-        MemberFigures[] open = [.. cluster.Members.Where(static member => member.IsPeerPortOpen)];
+        MemberFigures[] open = [.. cluster.Members.Where(static one => one.Condition is { IsPeerPortOpen: true })];
         if (open.Length > 0)
             yield return PeerPortOpen.About(open is [var only] ? only.Host : null) with { Severity = Severity.Notice };
     }
@@ -82,37 +85,29 @@ internal static class ClusterFinder
     /// </summary>
     private static IEnumerable<Finding> FindCertificates(ClusterFigures cluster, long nowMs) =>
         from member in cluster.Members
-        from certificate in member.Certificates
-        let remainingMs = certificate.EndMs - nowMs
+        from certificate in member.Condition?.Certificates ?? []
+        let remainingMs = certificate.Value - nowMs
         where remainingMs <= MaxProblemMs
-        orderby certificate.EndMs
-        select CertificateExpiring.About(member.Host, certificate.Setting) with
+        orderby remainingMs
+        select CertificateExpiring.About(member.Host, certificate.Key) with
         {
-            Until = new Moment(certificate.EndMs),
+            Until = new Moment(certificate.Value),
             Expired = remainingMs <= 0,
-            Severity = Severity.Of(isProblem: remainingMs <= ProblemMsOf(certificate, cluster)),
+            Severity = Severity.Of(isProblem: remainingMs <= ProblemMsOf(member.Condition!, certificate.Key)),
         };
 
-    /// <summary>
-    /// For how long before its end a certificate is a problem. A member before 0.10 reports no starts, and knows only
-    /// the three days. If it took over an earlier alert, it would end that with an all-clear.
-    /// </summary>
-    private static long ProblemMsOf(MemberCertificate certificate, ClusterFigures cluster)
+    /// <summary>For how long before its end the certificate of this setting is a problem.</summary>
+    private static long ProblemMsOf(NodeCondition member, string setting)
     {
-        var hasOlderMember =
-            cluster.Members.SelectMany(static member => member.Certificates).Any(static one => one.StartMs is null);
-        if (hasOlderMember)
-            return MinProblemMs;
-
-        var quarterMs = (certificate.EndMs - certificate.StartMs!.Value) / 4;
-        return Math.Clamp(quarterMs, MinProblemMs, MaxProblemMs);
+        var lifeMs = member.Certificates[setting] - member.CertificateStarts.GetValueOrDefault(setting);
+        return Math.Clamp(lifeMs / 4, MinProblemMs, MaxProblemMs);
     }
 
     /// <summary>A write needs room on the leader and on a majority of the voters. Null if it has that room.</summary>
     private static MemberFigures? FindDiskThatStopsWrites(ClusterFigures cluster)
     {
-        var voters = cluster.Members.Where(static member => member.IsVoter).ToList();
-        var full = voters.FindAll(static member => member.IsDiskFull);
+        var voters = cluster.Members.Where(static member => member.Shown.Voter).ToList();
+        var full = voters.FindAll(static member => member.Condition is { IsDiskFull: true });
         var hasMajorityRoom = voters.Count - full.Count > full.Count;
         return hasMajorityRoom ? full.Find(member => member.Id == cluster.Leader) : full.FirstOrDefault();
     }

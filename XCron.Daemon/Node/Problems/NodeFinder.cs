@@ -16,8 +16,7 @@ internal static class NodeFinder
     private const double SpaceAgainPercent = 12;
     private const int FailedBackups = 2;
     private const int OnTimeDivisor = 2;
-
-    private static readonly TimeSpan MaxClockOffset = TimeSpan.FromSeconds(1);
+    private const decimal MaxClockOffsetSeconds = 1;
 
     public static IEnumerable<Finding> Find(ClusterFigures cluster, ProblemScope scope) =>
         from member in cluster.Members
@@ -32,25 +31,27 @@ internal static class NodeFinder
 
     private static IEnumerable<Finding> FindOfPresence(MemberFigures member, ProblemScope scope)
     {
-        if (!member.IsUp || member.Presence != Presence.Heard)
+        var shown = member.Shown;
+        if (!shown.Up || member.Presence != Presence.Heard)
             yield return OfSilence(member, scope);
         if (member.ClaimedFrom is { } other)
             yield return NodeCloned.About(detail: other);
-        if (member.Stranger is { } stranger)
+        if (shown.Stranger is { } stranger)
             yield return Stranger.About(detail: stranger);
-        if (member.SecondCluster is { } advice)
+        if (shown.SecondCluster is { } advice)
             yield return SecondCluster.About(detail: advice);
 
         // A node that stops in order gets the alert member_gone if it stays down, and needs none before.
-        if (member.NotReady is { } cause && cause != member.SecondCluster)
+        if (shown.NotReady is { } cause && cause != shown.SecondCluster)
         {
             var severity = cause == Findings.Stopping ? Severity.WithoutAlert : Severity.Problem;
             yield return NodeNotReady.About(detail: cause) with { Severity = severity };
         }
 
-        if (member.ClockOffset?.Duration() is { } offset && offset - member.ClockOffsetError > MaxClockOffset)
-            yield return ClockWrong.About(detail: offset.TotalSeconds.ToString("0.#", CultureInfo.InvariantCulture));
-        if (member.IsDrained)
+        var offset = Math.Abs(shown.ClockOffset ?? 0);
+        if (offset - shown.ClockOffsetError > MaxClockOffsetSeconds)
+            yield return ClockWrong.About(detail: offset.ToString("0.#", CultureInfo.InvariantCulture));
+        if (shown.Drained == true)
             yield return NodeDrained.About() with { Severity = Severity.Notice };
     }
 
@@ -60,43 +61,59 @@ internal static class NodeFinder
         var holdsLostChanges = member.Presence == Presence.HoldsLostChanges || scope.OpenAlerts.Any(alert =>
             alert.Is(MemberGone) && alert.Name == member.Host && alert.Detail == Findings.HoldsLostChanges);
         var isGone = member.Presence is not (Presence.Heard or Presence.InDoubt);
-        var isDown = isGone ? member.Presence == Presence.Down : !member.IsUp;
+        var isUp = member.Shown.Up;
+        var isDown = isGone ? member.Presence == Presence.Down : !isUp;
         var detail = isDown ? null : Findings.NotDown;
-        var early = member.IsUp ? Severity.Fading : Severity.WithoutAlert;
-        return (member.IsUp ? MemberGone : NodeDown).About() with
+        var early = isUp ? Severity.Fading : Severity.WithoutAlert;
+        return (isUp ? MemberGone : NodeDown).About() with
         {
             Detail = holdsLostChanges ? Findings.HoldsLostChanges : detail,
-            Since = member.IsUp ? null : Moment.OrNull(member.SinceMs ?? 0),
+            Since = isUp ? null : member.Shown.Since,
             Severity = isGone ? Severity.Problem : early,
         };
     }
 
-    /// <summary>What a member has not said is fading, because nobody knows whether it has ended.</summary>
+    /// <summary>
+    /// What a member has not said is fading, because nobody knows whether it has ended. A member of 0.10 says neither
+    /// whether it is late, nor what it cannot reach, nor how many backups have failed.
+    /// </summary>
     private static IEnumerable<Finding> FindOfWork(MemberFigures member, ProblemScope scope)
     {
-        var free = 100.0 * member.Machine?.DiskFreeBytes / member.Machine?.DiskTotalBytes;
+        var said = member.Condition;
+        var free = 100.0 * member.Shown.Machine?.DiskFree / member.Shown.Machine?.DiskTotal;
         if (free is not >= SpaceAgainPercent)
         {
             var percent = free >= 0 ? Math.Round(free.Value, 1) : (double?)null;
             yield return ProblemOrFading(DiskNearlyFull.About() with { Percent = percent }, free < NearlyFullPercent);
         }
 
-        var lateMs = member.LateMs ?? member.OldestOverdueMs;
+        var lateMs = said is { LateMs: > 0 } ? said.LateMs : said?.OldestOverdueMs;
         var isOnTime = lateMs <= scope.LateAfter().TotalMilliseconds / OnTimeDivisor;
-        if (!isOnTime || member.MayBeLate)
+        if (!isOnTime || said!.MayBeLate)
         {
             var seconds = lateMs is { } ms ? OutageCatchUp.OwnSecondsOf(ms, scope.Tasks, scope.NowMs) : (long?)null;
-            yield return ProblemOrFading(RunsLate.About() with { Seconds = seconds }, member.LateMs is not null);
+            yield return ProblemOrFading(RunsLate.About() with { Seconds = seconds }, said?.LateMs > 0);
         }
 
-        var missed = member.MissedServices;
-        if (missed != "")
+        var missed = ResponseValue.OrNull(said?.MissedServices ?? "");
+        if (missed is not null || said is not { HasMissedServices: true })
             yield return ProblemOrFading(NodeCannotReach.About(detail: missed), missed is not null);
-        var failed = member.FailedBackups;
-        if (failed != 0)
-            yield return ProblemOrFading(BackupFailing.About(detail: member.Backups?.Error), failed >= FailedBackups);
-        if (member.HistoryTrouble is { } trouble)
-            yield return trouble with { Severity = Severity.Notice };
+
+        var doBackupsWork = said is { Backups: null } or { Backups: { HasFailures: true, Failures: 0 } };
+        var failing = BackupFailing.About(detail: member.Shown.Backups?.Error);
+        if (!doBackupsWork)
+            yield return ProblemOrFading(failing, said?.Backups?.Failures >= FailedBackups);
+
+        if (said?.HistoryTrouble is { } history)
+        {
+            yield return new()
+            {
+                Kind = history.Kind,
+                Detail = ResponseValue.OrNull(history.Detail),
+                Until = Moment.OrNull(history.UntilMs),
+                Severity = Severity.Notice,
+            };
+        }
     }
 
     private static IEnumerable<Finding> FindOfSettings(MemberFigures member, ClusterFigures cluster)
@@ -107,18 +124,15 @@ internal static class NodeFinder
 
         // Settings differ while somebody changes them node by node, so that is only a notice until it alerts.
         var noticeAtFirst = new Severity(Listing.Notice, AlertNeed.Begin) { IsProblemWhileAlerted = true };
-        if (member.OddSettings is not { } odd)
+        if (member.Condition is not { AreSettingsUnknown: false })
             yield return SettingsDiffer.About() with { Severity = Severity.Fading };
-        else if (odd.Count > 0)
+        else if (member.Shown.SettingsDiffer is { } odd)
             yield return SettingsDiffer.About(detail: string.Join(", ", odd)) with { Severity = noticeAtFirst };
 
-        if (member.RefusedAddresses.Count > 0)
-        {
-            var refused = string.Join(", ", member.RefusedAddresses);
-            yield return AddressesRefused.About(detail: refused) with { Severity = Severity.Notice };
-        }
+        if (member.Condition?.RefusedAddresses is { Count: > 0 } refused)
+            yield return AddressesRefused.About(detail: string.Join(", ", refused)) with { Severity = Severity.Notice };
 
-        if (member.NamesNoPeers && cluster.Members.Count > 1)
+        if (member.Condition is { NamesNoPeers: true } && cluster.Members.Count > 1)
         {
             var others = from other in cluster.Members where other.Id != member.Id select $"\"{other.Host}\"";
             var line = $"join = [{string.Join(", ", others)}]";

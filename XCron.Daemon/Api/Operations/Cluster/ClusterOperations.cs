@@ -37,48 +37,8 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         Term = cluster.Term,
         Self = cluster.Self.ToString(),
         ClusterVersion = cluster.Version.Name(),
-        Members = cluster.Members.Select(MemberOf),
+        Members = cluster.Members.Select(static member => member.Shown),
         CanLose = cluster.CanLose,
         BrokenLinks = cluster.BrokenLinks,
     };
-
-    private static MemberResponse MemberOf(MemberFigures member) => new()
-    {
-        Host = member.Host,
-        HttpHost = member.HttpHost,
-        Id = member.Id.ToString(),
-        Role = member.Role,
-        Voter = member.IsVoter,
-        Term = member.Term,
-        CommitIndex = member.CommitIndex,
-        AppliedIndex = member.AppliedIndex,
-        Lag = member.Lag,
-        Shards = member.Shards,
-        Up = member.IsUp,
-        Since = Moment.OrNull(member.SinceMs ?? 0),
-        Version = member.Version,
-        ClockOffset = SecondsOf(member.ClockOffset),
-        ClockOffsetError = SecondsOf(member.ClockOffsetError),
-        Machine = member.Machine is { } machine ? MachineOf(machine) : null,
-        Drained = member.IsDrained,
-        NotReady = member.NotReady,
-        Stranger = member.Stranger,
-        SecondCluster = member.SecondCluster,
-        SettingsDiffer = member.OddSettings is [] ? null : member.OddSettings,
-        Backups = member.Backups,
-    };
-
-    private static MachineResponse MachineOf(MachineLoad machine) => new()
-    {
-        Cpu = machine.CpuShare,
-        MemoryTotal = machine.MemoryTotalBytes,
-        MemoryAvailable = machine.MemoryAvailableBytes,
-        DiskTotal = machine.DiskTotalBytes,
-        DiskFree = machine.DiskFreeBytes,
-        Load = machine.Load,
-        ProcessMemory = machine.ProcessResidentBytes,
-    };
-
-    private static decimal? SecondsOf(TimeSpan? value) =>
-        value is { } span ? decimal.Round((decimal)span.Ticks / TimeSpan.TicksPerSecond, 4) : null;
 }
