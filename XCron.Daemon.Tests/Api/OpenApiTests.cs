@@ -69,7 +69,7 @@ internal sealed class OpenApiTests
         (
             "updateTask",
             "post",
-            "task_id note rewind dry_run " + Task.Replace("!", "").Replace(" paused", "").Replace(" "
+            "task_id note rewind if_revision dry_run " + Task.Replace("!", "").Replace(" paused", "").Replace(" "
                 + "if_exists if_past renamed_from", ""),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1030, 1040, 1041, 1050, 1051, 1052]),
         ("pauseTask", "post", "task_id name until note", [1030, 1040, 1041, 1050, 1051, 1052]),

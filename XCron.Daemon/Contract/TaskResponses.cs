@@ -147,8 +147,15 @@ internal sealed record TaskResponse
     [Description("When it runs next; null if nothing is planned.")]
     public required Moment? NextRunTime { get; init; }
 
+    [Description("Until a one-time task has started: the time that it was given, without jitter. Also in a pause.")]
+    public Moment? DueTime { get; init; }
+
     [Description("If a run waits for another attempt: when that begins at the earliest.")]
     public Moment? NextAttemptTime { get; init; }
+
+    [Description("In queryTask, for the role write: the value for if_revision. It changes with each edit, and when a "
+        + "one-time task starts.")]
+    public string? Revision { get; init; }
 
     /// <summary>The callback and the options by their names. In JSON, each is a field of the task itself.</summary>
     [JsonIgnore]

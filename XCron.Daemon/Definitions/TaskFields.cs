@@ -335,6 +335,12 @@ internal static class TaskFields
         IsOnlyInUpdate = true,
     };
 
+    public static readonly TextField IfRevision = new("if_revision", TaskField.NotStored, FieldRefusals.Revision)
+    {
+        Doc = "The update is refused if the task has been edited since queryTask gave this revision.",
+        IsOnlyInUpdate = true,
+    };
+
     public static readonly TextField TaskId = new("task_id", TaskField.NotStored, Names.ExpectedId)
     {
         Holds = TextKind.TaskId,
@@ -380,6 +386,7 @@ internal static class TaskFields
             RenamedFrom,
             DryRun,
             Rewind,
+            IfRevision,
             TaskId,
         ]);
 

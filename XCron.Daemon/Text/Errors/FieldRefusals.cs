@@ -368,6 +368,8 @@ internal static class FieldRefusals
     public static readonly Wording Tag =
         new("a tag's name and value such as team:payments", "标签的名称和值，如 team:payments");
 
+    public static readonly Wording Revision = new("the revision from queryTask", "queryTask 返回的 revision");
+
     public static readonly Wording PausedBy =
         new("the paused_by of a task, such as restore", "任务的 paused_by，如 restore");
 

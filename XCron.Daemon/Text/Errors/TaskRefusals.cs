@@ -374,6 +374,10 @@ internal static class TaskRefusals
         "«rewind» is true, but the clock of this node is years behind; correct the clock instead",
         "不能使用 «rewind»：本节点的时钟落后了数年，请先校正时钟");
 
+    public static readonly Wording OtherRevision = Wording.Marked(
+        "«if_revision» is not the revision of the task, which has changed since; read it again with queryTask",
+        "«if_revision» 不是任务当前的 revision，任务在读取之后已被修改；请用 queryTask 重新读取");
+
     public static readonly Wording RewindNotAlone = Wording.Marked(
         "«rewind» is true; must be the only field besides task_id or name",
         "«rewind» 为 true 时，除 task_id 或 name 外不能有其他字段");

@@ -46,6 +46,7 @@ internal sealed class AcceptedIsRestoredTests
 
         var fields = TaskFields.All.Where(static field => field is not ObjectField)
             .Except([TaskFields.Type, TaskFields.Name, TaskFields.TaskId, TaskFields.Rewind, TaskFields.RenamedFrom])
+            .Except([TaskFields.IfRevision])
             .Select(static field => field.Path);
         string[] calls = ["apply", "changeTasks", "dismissRun", "drainPeer", "reportRun", "retryRun", "runFailed"];
         Assert.That(fields.Concat(calls).Except(accepted), Is.Empty, "never accepted");

@@ -27,9 +27,12 @@ internal sealed class QueryTaskOperation(StateAccess state, IClusterView cluster
     {
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
-        return request.Key.FindIn(state.Tasks) is { } record
-            ? _presenter.Of(record, caller.Audience, showsLogs: true)
-            : request.Key.NotFound();
+        if (request.Key.FindIn(state.Tasks) is not { } record)
+            return request.Key.NotFound();
+
+        // With the revision, a reader could check guesses at the values of the headers.
+        var task = _presenter.Of(record, caller.Audience, showsLogs: true);
+        return caller.Audience.SeesSecrets ? task with { Revision = TaskRevision.Of(record) } : task;
     }
 }
 

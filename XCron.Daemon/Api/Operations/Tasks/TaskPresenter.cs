@@ -8,6 +8,7 @@ using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -39,6 +40,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             RunCount = record.RunCount,
             FailCount = record.FailCount,
             NextRunTime = Moment.OrNull(TaskStates.NextRunMs(record)),
+            DueTime = record.Definition.Type == TaskType.OneShot ? Moment.OrNull(record.NextDueMs) : null,
             NextAttemptTime = Moment.OrNull(
                 record.Runs.Select(static run => run.NextAttemptMs).Where(static atMs => atMs != 0).Order()
                     .FirstOrDefault()),

@@ -24,11 +24,9 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 {
     /// <summary>Reads which task is meant, and checks each field by itself. Returns the error, or null.</summary>
-    public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key, out bool rewinds, out bool isDryRun)
+    public static ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request)
     {
-        key = default;
-        rewinds = false;
-        isDryRun = false;
+        request = default;
         var task = new TaskDraft { IsUpdate = true };
         if (TaskJson.Read(body, ref task) is { } error)
             return error;
@@ -36,20 +34,21 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         // With an id, a name is the new one.
         var id = task.Has(TaskFields.TaskId) ? task.Text(TaskFields.TaskId) : null;
         var name = id is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
-        if (TaskKey.Read(id, name, out key) is { } wrong)
+        if (TaskKey.Read(id, name, out var key) is { } wrong)
             return wrong;
-        rewinds = task.IsSet(TaskFields.Rewind);
-        isDryRun = task.IsSet(TaskFields.DryRun);
+        var revision = task.Has(TaskFields.IfRevision) ? task.Text(TaskFields.IfRevision) : null;
+        request = new(key, body, task.IsSet(TaskFields.Rewind), task.IsSet(TaskFields.DryRun), revision);
 
-        // One of the fields names the task, and dry_run changes nothing.
-        var changingFields = task.NamedFields - 1 - (task.Has(TaskFields.DryRun) ? 1 : 0);
-        if (rewinds && changingFields > 1)
+        // One of the fields names the task, and dry_run and if_revision change nothing.
+        var changingFields =
+            task.NamedFields - 1 - (task.Has(TaskFields.DryRun) ? 1 : 0) - (revision is null ? 0 : 1);
+        if (request.Rewinds && changingFields > 1)
             return ApiError.BadRequest(TaskRefusals.RewindNotAlone);
         return changingFields > 0 ? null : ApiError.BadRequest(TaskRefusals.NothingToChange);
     }
 
     /// <summary>
-    /// Returns the command for a body that has passed <see cref="ReadKey"/>. Returns null if there is an error, or if
+    /// Returns the command for a body that has passed <see cref="Read"/>. Returns null if there is an error, or if
     /// nothing changes.
     /// </summary>
     public UpdateTask? Make(ReadOnlyMemory<byte> body, TaskRecord record, long nowMs, out ApiError? error)

@@ -30,31 +30,34 @@ internal sealed class UpdateTaskOperation(
     /// <summary>The body stays in memory until the response is written, because the request refers to it.</summary>
     public BodyRules Rules => new() { IsKept = true };
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request)
-    {
-        var error = TaskUpdate.ReadKey(body, out var key, out var rewinds, out var isDryRun);
-        request = new UpdateTaskRequest(key, body, rewinds, isDryRun);
-        return error;
-    }
+    public ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request) =>
+        TaskUpdate.Read(body, out request);
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(UpdateTaskRequest request, ICaller caller)
     {
         if (!request.IsDryRun)
             caller.Audit?.AddTask(request.Key, state.Tasks);
-        return await _change.RunQueuedAsync(
-            request.Key,
-            () => request.Rewinds ? TryRewindAsync(request.Key, request.IsDryRun) : TryAsync(request, caller.Audit),
-            caller.Aborted);
+        return await _change.RunQueuedAsync(request.Key, () => TryAsync(request, caller.Audit), caller.Aborted);
     }
 
     /// <summary>
-    /// Makes the times due again that a wrong clock has run early (see <see cref="TaskRewind"/>). Returns null if the
-    /// task has changed before the command was applied.
+    /// Returns null if the task has changed before the command was applied. So the log applies a command only to the
+    /// record whose revision was checked here.
     /// </summary>
-    private async Task<ApiResult<ChangeResponse>?> TryRewindAsync(TaskKey key, bool isDryRun)
+    private async Task<ApiResult<ChangeResponse>?> TryAsync(UpdateTaskRequest request, AuditNotes? audit)
     {
-        if (key.FindIn(state.Tasks) is not { } record)
-            return key.NotFound();
+        if (request.Key.FindIn(state.Tasks) is not { } record)
+            return request.Key.NotFound();
+        if (TaskRevision.Refuse(request.Revision, record) is { } error)
+            return error;
+        return await (request.Rewinds
+            ? TryRewindAsync(request.Key, record, request.IsDryRun)
+            : TryUpdateAsync(request, record, audit));
+    }
+
+    /// <summary>Makes the times due again that a wrong clock has run early (see <see cref="TaskRewind"/>).</summary>
+    private async Task<ApiResult<ChangeResponse>?> TryRewindAsync(TaskKey key, TaskRecord record, bool isDryRun)
+    {
         if (TaskRewind.Make(record, state.Tasks, state.NowMs, out var error) is not { } update)
             return error is null ? ChangePresenter.Of(record.ToChangeResult(), [ChangeWarnings.NotRewound]) : error;
         if (isDryRun)
@@ -66,11 +69,9 @@ internal sealed class UpdateTaskOperation(
         return state.ResultOf(new() { Task = key }, outcome, [ChangeWarnings.Rewound]);
     }
 
-    /// <summary>Returns null if the task has changed before the command was applied.</summary>
-    private async Task<ApiResult<ChangeResponse>?> TryAsync(UpdateTaskRequest request, AuditNotes? audit)
+    private async Task<ApiResult<ChangeResponse>?> TryUpdateAsync(
+        UpdateTaskRequest request, TaskRecord record, AuditNotes? audit)
     {
-        if (request.Key.FindIn(state.Tasks) is not { } record)
-            return request.Key.NotFound();
         var nowMs = state.NowMs;
         var update = _update.Make(request.Json, record, nowMs, out var error);
         if (error is not null)
@@ -145,4 +146,5 @@ internal sealed class UpdateTaskOperation(
 }
 
 /// <summary>Keeps the JSON, because each attempt merges it into the task as it is at that moment.</summary>
-internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<byte> Json, bool Rewinds, bool IsDryRun);
+internal readonly record struct UpdateTaskRequest(
+    TaskKey Key, ReadOnlyMemory<byte> Json, bool Rewinds, bool IsDryRun, string? Revision);
