@@ -38,10 +38,11 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private readonly HashSet<TaskId> _deletedDependents = [];
 
     // What the command for a task will cause. The response counts it when the log has applied that command.
-    private readonly Dictionary<TaskId, TaskResume> _resumes = [];
+    private readonly Dictionary<TaskId, (TaskRecord Paused, TaskResume Resume)> _resumes = [];
     private readonly Dictionary<TaskId, long> _debtsToEnd = [];
 
     private readonly WarningList _warnings = new();
+    private readonly EndedPauses _pauses = new(request.ListsIds);
     private AuditNotes? _audit;
     private long _endedDebts;
     private long _runsNow;
@@ -64,6 +65,9 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         if (Action == BulkAction.Delete && !IsDryRun && (error is null || _changed > 0))
             await state.AwaitRecalls(CancellationToken.None);
 
+        if (_pauses.Warning is { } differentPauses)
+            _warnings.Add([differentPauses]);
+
         var hasWritten = !IsDryRun && _changed > 0;
         if (error is null || !hasWritten)
             return error;
@@ -77,6 +81,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         Unchanged = _unchanged,
         Refused = _refused,
         RunsNow = _runsNow,
+        Pauses = _pauses.ToList(),
         Tasks = _changedTasks,
         Errors = _refusedTasks,
         Warnings = _endedDebts == 0
@@ -170,7 +175,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } debtWarnings)
             _warnings.Add(DebtWarnings.NameOf(task), debtWarnings);
         if (code == ResultCode.Ok && Action == BulkAction.Resume)
-            _resumes[task.Id] = TaskResume.Make(task, state, settings);
+            _resumes[task.Id] = (task, TaskResume.Make(task, state, settings));
         if (Action == BulkAction.Delete && task.IsWatched)
             _debtsToEnd[task.Id] = new RecordAccount(task).DebtCount;
 
@@ -205,7 +210,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private TaskCommand CommandFor(TaskRecord task) => Action switch
     {
         BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value, UntilMs = UntilMs } },
-        BulkAction.Resume => new() { Resume = _resumes[task.Id].Command },
+        BulkAction.Resume => new() { Resume = _resumes[task.Id].Resume.Command },
         _ => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
     };
 
@@ -234,12 +239,15 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     private void Count(TaskId id, string name, int code)
     {
-        _resumes.Remove(id, out var resume);
+        _resumes.Remove(id, out var resumed);
+        var resume = resumed.Resume;
         _debtsToEnd.Remove(id, out var debts);
         if (code == ResultCode.Ok)
         {
             _audit?.AddTask(id, name);
             _endedDebts += debts;
+            if (resumed.Paused is { } paused)
+                _pauses.Add(paused);
             _warnings.Add(resume?.Warnings ?? []);
             var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
             if (runsNow is not null)
