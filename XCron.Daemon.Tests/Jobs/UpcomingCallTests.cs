@@ -39,6 +39,19 @@ internal sealed class UpcomingCallTests : IDisposable
         Assert.That(first.GetProperty("more").GetBoolean());
     }
 
+    [TestCase("", "", "")]
+    [TestCase(""", "until": "+1h" """, "", "order/* 1")]
+    [TestCase(""", "until": "+3h" """, "", "order/* 1")]
+    [TestCase(""", "until": "+3h" """, """ "deadline": 60 """, "")]
+    [TestCase(""", "until": "+30h" """, "", "")]
+    public async Task A_paused_order_is_listed_if_it_runs_in_the_span(string until, string options, string rows)
+    {
+        await _world.CreateAsync("order/1", "+2h", options);
+        await _world.DoAsync("pauseTask", $$"""{"name": "order/1" {{until}} }""");
+
+        Assert.That(Show(await _world.GetAsync(Day), "families", "family"), Is.EqualTo(rows));
+    }
+
     [Test]
     public async Task The_steps_have_the_runs_that_listRuns_lists(
         [Values("*/7 9-17 * * *", "@every 11m", "0 15,16 * * *")] string format,

@@ -207,8 +207,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
         public void Add(in TaskFrame task)
         {
-            var dueMs = task.NextDueMs;
-            if (dueMs < sinceMs || task.Phase == TaskPhase.Paused || _families.Find(task.Definition) is not { } family)
+            var dueMs = task.Phase == TaskPhase.Paused ? AfterPause(task.ToRecord(queue: null)) : task.NextDueMs;
+            if (dueMs < sinceMs || dueMs >= query.Steps.ToMs || _families.Find(task.Definition) is not { } family)
                 return;
 
             family.First ??= RowOf(task.Id, task.Definition);
@@ -230,6 +230,19 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                     .. from one in steps.Order() select new UpcomingStep { Time = new(one.FirstMs), Runs = one.Runs },
                 ],
             };
+
+        /// <summary>When a paused task runs. 0 if its pause has no end, or ends too late for it.</summary>
+        private static long AfterPause(TaskRecord task)
+        {
+            if (task.Pause is not { UntilMs: > 0 and var untilMs })
+                return 0;
+            var lateMs = untilMs - task.NextDueMs;
+            if (lateMs <= 0)
+                return task.NextDueMs;
+            var terms = task.Definition.Terms;
+            var isDropped = terms.Misfire == Misfire.Skip || (terms.DeadlineMs != 0 && lateMs > terms.DeadlineMs);
+            return isDropped ? 0 : untilMs;
+        }
     }
 
     private sealed class FamilyRuns : IFamilyGroup<FamilyRuns>
