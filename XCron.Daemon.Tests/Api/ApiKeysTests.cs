@@ -63,6 +63,41 @@ internal sealed class ApiKeysTests
         Assert.That((await _host.SendAsync(context)).Code, Is.EqualTo(code));
     }
 
+    [TestCase("pay", "", "")]
+    [TestCase("pay", """, "title": "new" """, "")]
+    [TestCase("pay", """, "title": "new" """, """, "plan": "00000000000000000000000000000000" """)]
+    [TestCase("renamed", "", "")]
+    [TestCase("renamed", """, "renamed_from": "pay" """, "")]
+    public async Task A_reader_gets_the_same_plan_for_a_right_and_a_wrong_guess_at_a_header(
+        string name, string ofTask, string ofCall)
+    {
+        _host = new ApiHost(state: ApiHost.NewState(), keys: new([Hash("read", ReadKey), Hash("write", WriteKey)]));
+        await ApplyAsync(WriteKey, "pay", "secret", "", "");
+
+        var right = await ApplyAsync(ReadKey, name, "secret", ofTask, $""", "dry_run": true {ofCall}""");
+        var wrong = await ApplyAsync(ReadKey, name, "a guess", ofTask, $""", "dry_run": true {ofCall}""");
+        var real = await ApplyAsync(ReadKey, name, "a guess", ofTask, ofCall);
+        var task = await SendAsync(ReadKey, ApiHost.Request("GET", "/xcron/queryTask?name=pay"));
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((right.Code, real.Code, task.Code), Is.EqualTo((0, 1061, 0)), right.Text);
+        Assert.That(right.Data.ToString(), Is.EqualTo(wrong.Data.ToString()).And.Not.Contain("\"plan\""));
+        Assert.That(right.Data.GetProperty("changes").GetArrayLength(), Is.EqualTo(name + ofTask == "pay" ? 0 : 1));
+        Assert.That(task.Text, Does.Not.Contain("revision"));
+
+        Task<ApiAnswer> ApplyAsync(string key, string task, string header, string options, string fields) =>
+            SendAsync(key, ApiHost.Request("POST", "/xcron/apply", $$"""
+                {"set": "shop" {{fields}}, "tasks": [{"name": "{{task}}", "format": "@daily" {{options}},
+                "callback": {"url": "http://a.test/x", "headers": {"X-Key": "{{header}}"} } }]}
+                """));
+
+        Task<ApiAnswer> SendAsync(string key, DefaultHttpContext context)
+        {
+            context.Request.Headers["X-Api-Key"] = key;
+            return _host.SendAsync(context);
+        }
+    }
+
     [TestCase(ReadKey, 1061)]
     [TestCase(WriteKey, 0)]
     [TestCase(AdminKey, 0)]

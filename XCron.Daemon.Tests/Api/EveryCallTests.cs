@@ -199,8 +199,11 @@ internal sealed class EveryCallTests
         foreach (var role in roles)
         {
             var answer = await SendAsync(host, method, call, $"key of {role}");
-            Assert.That(answer.Code == 1061, Is.EqualTo(role < call.Role), $"{role} {call.Path}: {answer.Text}");
-            if (role < call.Role)
+
+            // Only a valid body tells a dry run from the real call. ApiKeysTests sends one.
+            var isRefused = role < call.Role && call.Path != "/xcron/apply";
+            Assert.That(answer.Code == 1061, Is.EqualTo(isRefused), $"{role} {call.Path}: {answer.Text}");
+            if (isRefused)
                 Assert.That(answer.Message, Does.Contain($"needs the role {call.Role.Name()}"));
         }
     }

@@ -18,6 +18,9 @@ internal sealed record ApplyResponse : ResponseWithWarnings
     [Description("Only for a dry run with changes. Send it with the same request, to make only these changes.")]
     public string? Plan { get; init; }
 
+    [Description("True for a dry run without the role write. It does not compare the values of headers.")]
+    public bool HeadersIgnored { get; init; }
+
     [Description("Only if the call was refused: everything that is wrong with its items.")]
     public IReadOnlyList<ApplyError>? Errors { get; init; }
 }
@@ -97,6 +100,9 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
     [Description("For a resume: how many of the tasks start a run at once.")]
     public long RunsNow { get; init; }
 
+    [Description("For a resume: the pauses that it ends, the one with the most tasks first.")]
+    public IReadOnlyList<EndedPause>? Pauses { get; init; }
+
     [Description("For retry and dismiss: how many runs that were.")]
     public long? Runs { get; init; }
 
@@ -110,6 +116,27 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
     public required IReadOnlyList<MatchedTask> Errors { get; init; }
 
     [Description("With list_ids: all tasks that would change, to be sent as task_ids in this order.")]
+    public IEnumerable<string>? TaskIds { get; init; }
+}
+
+internal sealed record EndedPause
+{
+    [Description("Who paused the tasks. Beyond 20 pauses, the others are counted together, without this field.")]
+    public string? PausedBy { get; init; }
+
+    [Description("The header X-Xcron-User of the request that paused it.")]
+    public string? PauseUser { get; init; }
+
+    [Description("The note of that request.")]
+    public string? PauseNote { get; init; }
+
+    [Description("When the pause would have ended by itself.")]
+    public Moment? PausedUntil { get; init; }
+
+    [Description("How many of the tasks have this pause.")]
+    public long Count { get; init; }
+
+    [Description("With list_ids: these tasks. Send them as task_ids to end only this pause.")]
     public IEnumerable<string>? TaskIds { get; init; }
 }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
@@ -57,6 +58,16 @@ internal abstract class MapField(string name, int number, int most)
     }
 
     public override Field Describe(FieldUse use) => base.Describe(use) with { ValueType = FieldType.Text };
+
+    /// <summary>Gives all entries the same value.</summary>
+    public void Mask(ref TaskDraft task)
+    {
+        var masked = new List<TextPair>();
+        for (var entries = new WireReader(task.Bytes(this)); !entries.AtEnd;)
+            masked.Add(new(NextEntry(ref entries, out _).ToArray(), Encoding.UTF8.GetBytes(TaskWords.Masked)));
+        if (masked.Count > 0)
+            task.Set(this, Encode(masked));
+    }
 
     /// <summary>Reads one stored entry and returns its name.</summary>
     protected static ReadOnlySpan<byte> NextEntry(scoped ref WireReader entries, out ReadOnlySpan<byte> value)

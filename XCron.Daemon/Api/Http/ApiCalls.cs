@@ -131,6 +131,7 @@ internal static class ApiCalls
             Binding = Pipeline.Post(
                 ApplyRequest.Fields,
                 static scope => new ApplyOperation(scope.State, scope.Settings, scope.Budget, scope.Warnings)),
+            LetsReadersPlan = true,
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [.. TaskCodes, .. WriteCodes],
@@ -548,6 +549,11 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     /// call counts as one about the whole cluster, and such a key is refused as not allowed.
     /// </summary>
     public bool ServesPrefix { get; init; }
+
+    /// <summary>
+    /// Whether the role read may make a dry run. The operation must then refuse the real call itself.
+    /// </summary>
+    public bool LetsReadersPlan { get; init; }
 
     /// <summary>Made by <see cref="Pipeline"/> from the fields of the request and the operation.</summary>
     public required CallBinding Binding { get; init; }

@@ -258,7 +258,8 @@ internal sealed class ApiEndpoints
     {
         if (HttpMethods.IsPost(request.Method) && CrossSite.Refuses(request))
             return CrossSite.Refusal;
-        if (_parts.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
+        var leastRole = route.Call.LetsReadersPlan ? ApiRole.Read : route.Call.Role;
+        if (_parts.Keys.Refuse(request, leastRole, out var prefix) is { } error)
             return error;
         if (ExpectedCluster.Refuse(request, _parts.Cluster) is { } other)
             return other;

@@ -27,7 +27,7 @@ internal static class CallRemarks
         "apply" =>
             "All changes are made, or none. An option that you leave out gets its default. A task keeps only its "
             + "timezone, its must_report and a day_off of skip. prune never deletes queues or calendars. A task that "
-            + "has finished stays in its set, so no apply starts it again.",
+            + "has finished stays in its set, so no apply starts it again. A dry run needs only the role read.",
         "runTask" =>
             "It also works on a paused or finished task. Without scheduled_time and again, each call is another run "
             + "with a new id. A run with its own body replaces no other run, and keeps that body for its retries.",

@@ -51,6 +51,9 @@ internal static class ApplyCommand
         }
 
         var plan = await SendAsync(cli, path, file, isDryRun: true);
+        if (!isDryRun && plan.Data.HeadersIgnored)
+            throw new CommandException(ExitCode.Failed, "without the role write, apply can only make a --dry-run");
+
         var differs = plan.Data.Changes.Count > 0;
         if (!cli.IsJson || (differs && !isDryRun))
             await new PlanView(cli).ShowAsync(plan.Data, file["set"]);

@@ -65,6 +65,10 @@ internal static class ApplyRefusals
         "«format» 或 needs 中有 {0}，而本请求会给它改名。请在那里写 {1}",
         oldName, newName);
 
+    public static readonly Wording HeadersIgnored = new(
+        "The values of headers were not compared, because that needs the role write.",
+        "没有比较请求头的值，因为这需要 write 角色。");
+
     public static readonly Wording HasFinished = new(
         "The task has finished and does not run. Change end_at or max_runs to go on.",
         "任务已结束，不会再执行。如需继续，请修改 end_at 或 max_runs。");

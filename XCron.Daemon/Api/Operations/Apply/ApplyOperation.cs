@@ -55,6 +55,8 @@ internal sealed class ApplyOperation(
     public async ValueTask<ApiResult<ApplyResponse>> RunAsync(ApplyRequest request, ICaller caller)
     {
         caller.Audit?.Purpose = $"set {request.Set}";
+        if (!request.IsDryRun && caller.Role.Lacks(ApiRole.Write) is { } notAllowed)
+            return notAllowed;
         if (state.Guard?.RefuseName("set", request.Set) is { } error)
             return error;
 
@@ -71,7 +73,7 @@ internal sealed class ApplyOperation(
 
         async Task<ApiResult<ApplyResponse>?> TimedTryAsync()
         {
-            var attempt = await TryAsync(request, leadMs);
+            var attempt = await TryAsync(request, leadMs, masksHeaders: caller.Role < ApiRole.Write);
 
             // A new schedule counts from the time of the plan, but the old one runs until the batch is applied. For
             // example, the new schedule is first due at 12:00:01, and meanwhile the old one starts a run for 12:00:02.
@@ -84,9 +86,9 @@ internal sealed class ApplyOperation(
     }
 
     /// <summary>Returns null if the state has changed before the batch was applied.</summary>
-    private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
+    private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs, bool masksHeaders)
     {
-        using var plan = new ApplyPlan(state, settings.Slots, request.Set);
+        using var plan = new ApplyPlan(state, settings.Slots, request.Set) { MasksHeaders = masksHeaders };
         plan.AddCalendars(request);
         plan.AddQueues(request);
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
@@ -98,6 +100,15 @@ internal sealed class ApplyOperation(
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
             return new ApiResult<ApplyResponse>(response, wrong);
+
+        // The fingerprint covers the headers, so a reader neither gets it nor learns whether one fits.
+        if (masksHeaders)
+        {
+            return response with
+            {
+                HeadersIgnored = true, Warnings = [.. response.Warnings ?? [], ApplyRefusals.HeadersIgnored],
+            };
+        }
 
         // There is nothing to change. The field plan is then not checked: a client that has lost the response of its
         // apply repeats the call with a fingerprint that its own changes have outdated.

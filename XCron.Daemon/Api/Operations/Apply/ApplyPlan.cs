@@ -48,6 +48,12 @@ internal sealed class ApplyPlan : IDisposable
     /// <summary>To be proposed only if the report has no error.</summary>
     public Batch Batch { get; } = new() { Atomic = true };
 
+    /// <summary>
+    /// Whether all values of headers count as the same, in the request and in the state. Otherwise, a reader could
+    /// check guesses at them. Such a plan must never be applied.
+    /// </summary>
+    public bool MasksHeaders { get; init; }
+
     public ApplyReport Report { get; } = new();
 
     public FieldValues Values { get; } = new();
@@ -183,6 +189,16 @@ internal sealed class ApplyPlan : IDisposable
         }
 
         return Convert.ToHexStringLower(hash.Finish(), 0, FingerprintBytes);
+    }
+
+    /// <summary>The stored task as this plan may see it.</summary>
+    public TaskRecord Masked(TaskRecord task)
+    {
+        if (!MasksHeaders)
+            return task;
+        var definition = TaskDraft.Decode(task.DefinitionBytes);
+        TaskFields.Headers.Mask(ref definition);
+        return task with { DefinitionBytes = definition.Encode() };
     }
 
     public void Dispose() => Values.Dispose();

@@ -198,6 +198,8 @@ internal sealed class ApplyTaskPlanner
         var errors = TaskItem.Read(json, _set, ref task);
         var renamedFrom = task.Text(TaskFields.RenamedFrom);
         task.Reset(TaskFields.RenamedFrom);
+        if (_plan.MasksHeaders)
+            TaskFields.Headers.Mask(ref task);
         if (item.Name is null)
             return new ReadTask(item, task, Record: null, renamedFrom, errors);
 
@@ -216,7 +218,7 @@ internal sealed class ApplyTaskPlanner
             errors.Add(new ApiError(ApiCode.Conflict, ApplyRefusals.BelongsTo(field, foreign), ApiReason.NameTaken));
         }
 
-        return new ReadTask(item, task, record, renamedFrom, errors);
+        return new ReadTask(item, task, record is null ? null : _plan.Masked(record), renamedFrom, errors);
     }
 
     /// <summary>Gives each new item the task that it renames without renamed_from, or an error if that is unclear.

@@ -32,7 +32,7 @@ internal sealed class Renames(ApplyPlan plan, string set)
     /// <summary>The tasks of the set that the request does not declare, by their former names.</summary>
     private ILookup<string, TaskRecord> Undeclared => field ??= _state.Sets.Of(set).Order().Select(_state.Find)
         .OfType<TaskRecord>().Where(task => !plan.Lists(ApplyItem.Task, task.Definition.Name))
-        .ToLookup(static task => task.FormerName, StringComparer.Ordinal);
+        .Select(plan.Masked).ToLookup(static task => task.FormerName, StringComparer.Ordinal);
 
     /// <summary>The named tasks of the set that the request no longer declares under any name.</summary>
     public IEnumerable<TaskRecord> Lost => Undeclared.SelectMany(static same => same)
