@@ -10,6 +10,20 @@ internal sealed class InOrderCommandTests : CommandFixture
     private int _lastId;
 
     [Test]
+    public async Task A_retry_fails_while_the_step_before_is_running()
+    {
+        Receiver.KeepsOpen = static _ => true;
+        await ImportChainAsync("bank");
+        await Pipe.RunAsync("resume", "bank/night");
+        await Receiver.WaitForAsync(1);
+
+        var retried = await Pipe.RunAsync("retry", "bank/check");
+
+        Assert.That((retried.Exit, retried.Output), Is.EqualTo((1, "")), retried.Errors);
+        Assert.That(retried.Errors, Does.Contain("bank/night"));
+    }
+
+    [Test]
     public async Task The_time_that_holds_back_three_tasks_is_named_once_and_retried_from_any_of_them()
     {
         await ImportChainAsync("bank");

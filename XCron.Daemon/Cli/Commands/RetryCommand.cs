@@ -108,12 +108,12 @@ internal static class RetryCommand
 
     /// <summary>
     /// Finds the task that blocks this one. A paused task is refused: somebody else may have paused it to do its work
-    /// by hand.
+    /// by hand. So is a task whose run is under way, because there is nothing to retry.
     /// </summary>
     private static async Task<TaskResponse> FindHolderAsync(Invocation cli, TaskResponse task, TaskTime next)
     {
         var holder = (await cli.Api.FindByIdAsync(next.TaskId ?? ""))?.Data;
-        if (holder is null or { Paused: true })
+        if (holder is null or { Paused: true } || next.Cause is RunCauses.Running or RunCauses.Queue)
             throw new Holdup(next).Refuse($"{task.Label} waits for another task; nothing was sent");
         cli.Terminal.Note($"{task.Label} waits for {cli.NameOf(next)}.");
         return holder;
