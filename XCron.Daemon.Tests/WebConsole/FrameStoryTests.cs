@@ -92,7 +92,9 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
         await Heading.WaitForAsync();
         await Expect(Tab.Page.Locator("dialog")).ToHaveCountAsync(0);
         await Tab.Page.Keyboard.PressAsync("Control+k");
-        await Tab.Page.Keyboard.TypeAsync(text);
+
+        // Typed key by key on a slow machine, the beginning of a run id would be looked up as a task id.
+        await Tab.Page.Keyboard.InsertTextAsync(text);
         await Tab.Page.Keyboard.PressAsync("Enter");
     }
 
