@@ -22,7 +22,7 @@ internal sealed class BulkActionTests
         await CreateAsync("tail", "@after middle");
         await page.SeesAsync("tail");
         await ConfirmAfterEditAsync("Delete", "second");
-        await page.SeesAsync("Did not delete edited");
+        await page.SeesAsync("Not changed: first (edited)");
         await page.SeesAsync("Deleted 3 tasks");
 
         var left = (await node.GetAsync("/xcron/listTasks")).GetProperty("data").GetProperty("tasks").EnumerateArray();

@@ -49,6 +49,30 @@ internal sealed class InOrderStoryTests
     }
 
     [Test]
+    public async Task The_dismissal_of_a_step_asks_what_becomes_of_the_next_steps_and_can_start_them()
+    {
+        await using var receiver = await CallbackReceiver.StartAsync();
+        receiver.Answer = static _ => HttpStatusCode.BadGateway;
+        await using var daemons = new DaemonGroup();
+        var daemon = await daemons.StartOneAsync();
+        await using var page = await Browser.OpenAsync(daemon.HttpAddress);
+        await ImportAsync($"{daemon.HttpAddress}", $"{receiver.Url}");
+        await page.GoToAsync("/");
+        await Expect(page.Page.Locator("#problems li")).ToContainTextAsync("blocks 3 runs of night");
+        receiver.Answer = static _ => HttpStatusCode.OK;
+
+        await page.GoToAsync("/tasks/1");
+        await page.ClickAsync("Dismiss");
+        await Expect(page.Page.Locator("dialog button[value=yes]")).ToBeDisabledAsync();
+        await page.Page.GetByLabel("done by hand").CheckAsync();
+        await page.ConfirmAsync("hold back all later runs");
+
+        await page.SeesAsync("Dismissed 1");
+        await page.GoToAsync("/tasks/3");
+        await Expect(page.Page.Locator("#grid a.cell")).ToHaveTextAsync(["–", "✓", "✓", "✓", "✓", "✓", "✓"]);
+    }
+
+    [Test]
     public async Task The_grid_shows_a_day_without_a_run_and_can_run_a_range()
     {
         await using var receiver = await CallbackReceiver.StartAsync();

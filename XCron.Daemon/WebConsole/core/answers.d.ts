@@ -64,16 +64,16 @@ interface TaskSlowdown {
 
 interface Task {
   task_id: string; create_time: string; type: number; format: string; description: string; state: string;
-  run_count: number; fail_count: number; next_run_time: string | null; next_attempt_time?: string;
-  callback: TaskCallback; name?: string; title?: string; set?: string; timezone?: string; misfire?: string;
-  overlap?: string; deadline?: number; jitter?: number; start_at?: string; end_at?: string; max_runs?: number;
-  calendar?: string; day_off?: string; working_days?: number[]; done_within?: number; only_latest?: boolean;
-  in_order?: boolean; needs?: string[]; alert?: boolean; queue?: string; retry: TaskRetry; async?: TaskAsync;
-  keep_runs?: number; tags?: Record<string, string>; paused?: boolean; paused_by?: string; pause_time?: string;
-  pause_user?: string; pause_note?: string; paused_until?: string; backfill?: Backfill; last_run: TaskLastRun | null;
-  open_failure?: TaskLastRun; next_repair?: TaskTime; waits_for?: TaskTime; watched?: boolean; outstanding?: number;
-  dismissed_until?: string; current_run?: TaskLastRun; predecessor?: string; predecessor_missing?: boolean;
-  followers?: string[]; recent: string[]; slowdown?: TaskSlowdown; owner: string | null;
+  run_count: number; fail_count: number; next_run_time: string | null; due_time?: string; next_attempt_time?: string;
+  revision?: string; callback: TaskCallback; name?: string; title?: string; set?: string; timezone?: string;
+  misfire?: string; overlap?: string; deadline?: number; jitter?: number; start_at?: string; end_at?: string;
+  max_runs?: number; calendar?: string; day_off?: string; working_days?: number[]; done_within?: number;
+  only_latest?: boolean; in_order?: boolean; needs?: string[]; alert?: boolean; queue?: string; retry: TaskRetry;
+  async?: TaskAsync; keep_runs?: number; tags?: Record<string, string>; paused?: boolean; paused_by?: string;
+  pause_time?: string; pause_user?: string; pause_note?: string; paused_until?: string; backfill?: Backfill;
+  last_run: TaskLastRun | null; open_failure?: TaskLastRun; next_repair?: TaskTime; waits_for?: TaskTime;
+  watched?: boolean; outstanding?: number; dismissed_until?: string; current_run?: TaskLastRun; predecessor?: string;
+  predecessor_missing?: boolean; followers?: string[]; recent: string[]; slowdown?: TaskSlowdown; owner: string | null;
 }
 
 interface UpcomingRowSteps {
@@ -185,6 +185,11 @@ interface UpdateTaskAnswer {
   warnings?: string[];
 }
 
+interface ChangeTasksAnswerPauses {
+  paused_by?: string; pause_user?: string; pause_note?: string; paused_until?: string; count?: number;
+  task_ids?: string[];
+}
+
 interface ChangeTasksAnswerLeftOut {
   reason: string; count: number;
 }
@@ -194,9 +199,9 @@ interface ChangeTasksAnswerTasks {
 }
 
 interface ChangeTasksAnswer {
-  dry_run: boolean; changed: number; unchanged: number; refused: number; runs_now?: number; runs?: number;
-  left_out?: ChangeTasksAnswerLeftOut[]; tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[];
-  task_ids?: string[]; warnings?: string[];
+  dry_run: boolean; changed: number; unchanged: number; refused: number; runs_now?: number;
+  pauses?: ChangeTasksAnswerPauses[]; runs?: number; left_out?: ChangeTasksAnswerLeftOut[];
+  tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[]; task_ids?: string[]; warnings?: string[];
 }
 
 interface ApplyAnswerErrors {
@@ -205,8 +210,8 @@ interface ApplyAnswerErrors {
 }
 
 interface ApplyAnswer {
-  dry_run: boolean; changes: CreateTaskAnswerChanges[]; unchanged: number; plan?: string; errors?: ApplyAnswerErrors[];
-  warnings?: string[];
+  dry_run: boolean; changes: CreateTaskAnswerChanges[]; unchanged: number; plan?: string; headers_ignored?: boolean;
+  errors?: ApplyAnswerErrors[]; warnings?: string[];
 }
 
 interface DismissRunAnswerSteps {

@@ -126,6 +126,7 @@ function setProperties(node, before, after) {
     const value = after[name];
     if (value === before[name] || name === 'key') continue;
     if (LiveProperties.has(name)) setLive(/** @type {any} */ (node), name, value);
+    else if (value && (name === 'onclick' || name === 'onsubmit')) /** @type {any} */ (node)[name] = oneAtATime(value);
     else if (name.startsWith('on')) /** @type {any} */ (node)[name] = value ?? null;
     else if (value === undefined || value === null || value === false) node.removeAttribute(name);
     else if (name === 'href' && value.startsWith('/')) node.setAttribute(name, prefix + value);
@@ -133,6 +134,32 @@ function setProperties(node, before, after) {
     else node.setAttribute(name, value === true ? '' : String(value));
   }
 }
+
+/** Whether the last click has started an action, or answered a question. */
+let hasActed = false;
+
+/** A handler that returns a promise is an action. Its button does nothing until that ends. @param {Function} handler */
+const oneAtATime = handler => (/** @type {any} */ event) => {
+  const button = event.submitter ?? event.currentTarget;
+  if (button.ariaDisabled) return event.preventDefault();
+  const action = handler(event);
+  if (!(action instanceof Promise)) return;
+  button.ariaDisabled = 'true';
+  action.finally(() => { button.ariaDisabled = null; });
+
+  // What ends at once, such as a step to the next year, can be clicked as fast as the reader likes.
+  setTimeout(() => { hasActed = button.ariaDisabled !== null; });
+};
+
+// The second half of a double click would press whatever has appeared in the button's place, such as Resume.
+addEventListener('click', event => {
+  if (event.detail > 1 && hasActed) {
+    event.preventDefault();
+    event.stopPropagation();
+  } else {
+    hasActed = event.target instanceof Element && event.target.closest('dialog button') !== null;
+  }
+}, true);
 
 /**
  * Until a date or a number is whole its value is '': setting that again would delete what is half typed.

@@ -70,7 +70,7 @@ export const date = (unix, timeZone) => formatter({ weekday: 'short', ...Day, ti
 /** @param {number} unix @param {string} [timeZone] @returns {string} "Thu 17 Dec, 14:05"; seconds if there are any. */
 export const dateAndClock = (unix, timeZone = zone()) => formatter({
   weekday: 'short', ...Day, ...Clock, timeZone, ...unix % 60 > 0 && { second: '2-digit' },
-  ...now() - unix > 300 * 86400 && { year: 'numeric' },
+  ...Math.abs(now() - unix) > 300 * 86400 && { year: 'numeric' },
 }).format(unix * 1000);
 
 /** A day in no time zone. @param {string} date "2026-12-17" @param {Intl.DateTimeFormatOptions} [options] */
@@ -116,7 +116,7 @@ export function ahead(unix) {
   return seconds < 1 ? text.time.now : text.time.ahead(duration(Math.floor(seconds)));
 }
 
-/** @param {number} seconds @returns {string} "12 ms", "4.2 s", "4 min", "3 h 20 min", "12 days" */
+/** @param {number} seconds @returns {string} "12 ms", "4.2 s", "4 min", "3 h 20 min", "1 day 23 h" */
 export function duration(seconds) {
   const { time: words } = text;
   if (seconds < 1) return `${Math.round(seconds * 1000)} ms`;
@@ -126,5 +126,6 @@ export function duration(seconds) {
   const minutes = Math.floor((seconds % 3600) / 60);
   if (seconds < 86400)
     return `${Math.floor(seconds / 3600)} ${words.hour}${minutes ? ` ${minutes} ${words.minute}` : ''}`;
-  return words.days(Math.floor(seconds / 86400));
+  const hours = Math.floor((seconds % 86400) / 3600);
+  return `${words.days(Math.floor(seconds / 86400))}${hours ? ` ${hours} ${words.hour}` : ''}`;
 }

@@ -13,14 +13,19 @@ let nextId = 0;
 
 /**
  * A warning stays until it is closed.
- * @param {string} message @param {{ kind?: '' | 'error' | 'warning', undo?: () => void }} [options]
+ * @param {string} message @param {{ kind?: '' | 'error' | 'warning', undo?: () => void, stays?: boolean }} [options]
+ * @returns {() => void} Closes the notice.
  */
-export function say(message, { kind = '', undo } = {}) {
+export function show(message, { kind = '', undo, stays = kind === 'warning' } = {}) {
   const id = nextId++;
   notices = [...notices.slice(-2), { id, message, kind, undo }];
-  if (kind !== 'warning') setTimeout(() => dismiss(id), ShownFor);
+  if (!stays) setTimeout(() => dismiss(id), ShownFor);
   redraw();
+  return () => dismiss(id);
 }
+
+/** For a notice that its caller never closes. @type {(...all: Parameters<typeof show>) => void} */
+export const say = (message, options) => { show(message, options); };
 
 /** @param {unknown} failure */
 export const sayFailure = failure =>

@@ -1,6 +1,8 @@
 // Which page is open. A page draws itself from what it knows, and asks the API when something is new.
 
 import { render, reveal } from './elements.js';
+import { text } from './language.js';
+import { confirmLoss } from './notices.js';
 import { ownPath, prefix } from './paths.js';
 
 /**
@@ -9,6 +11,7 @@ import { ownPath, prefix } from './paths.js';
  * @property {() => import('./elements.js').Content} draw Called after every change, and each second.
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
  * @property {() => string | undefined} [zone] The zone of its times, if it is about one periodic task.
+ * @property {() => boolean} [hasDraft] Whether leaving it would drop what somebody has typed.
  * @property {boolean} [isPolled] It shows things that change without an event.
  * @property {boolean} [isLoaded] Set after its first refresh.
  * @property {number} [waits] For how many answers it waits.
@@ -42,6 +45,9 @@ const busyPause = () => performance.now() < busy.until && !navigator.userActivat
 /** @type {Page} */
 let page;
 
+/** The address of the open page. After Back, the browser already shows another. */
+let pageAddress = '';
+
 /** Refreshes the open page. */
 let ask = () => {};
 
@@ -57,15 +63,19 @@ let nextTick = 0;
 export async function start(all, drawFrame) {
   routes = all;
   frame = drawFrame;
-  addEventListener('popstate', open);
+  addEventListener('popstate', async () => await mayLeave() ? open() : history.pushState(null, '', pageAddress));
+  addEventListener('beforeunload', event => page?.hasDraft?.() && event.preventDefault());
   document.addEventListener('click', followLink);
   await open();
   // Load the other pages too, in case the node goes away.
   setTimeout(() => Promise.allSettled(all.map(route => route.isOnDemand || route.load())), 400);
 }
 
+const mayLeave = async () => !page?.hasDraft?.() || confirmLoss(text.draft);
+
 /** @param {string} address @param {'pushState' | 'replaceState'} [how] */
 export async function navigate(address, how = 'pushState') {
+  if (!await mayLeave()) return;
   history[how](null, '', prefix + address);
   await open().catch(() => location.reload()); // A failed import is not tried again.
   scrollTo(0, 0);
@@ -154,6 +164,7 @@ async function open() {
     const module = await route.load();
     if (parts.input !== ownPath()) return;
     page = module.open(...parts.slice(1).map(decodeURIComponent));
+    pageAddress = location.href;
     ask = refresher(page);
     draw();
     ask();

@@ -23,7 +23,10 @@ export function open() {
   const status = new Question('status', 800);
 
   /** @type {Record<number, Test>} By place, from 1. */
-  const tests = {};
+  let tests = {};
+
+  /** The addresses that were tested. Another address can come to stand in the same place. */
+  let tested = '';
 
   /** @param {number} address */
   const test = async address => {
@@ -43,6 +46,10 @@ export function open() {
     isPolled: true,
     draw() {
       const { addresses, messages = [] } = alerts.data ?? {};
+
+      // The list hides the secret part of an address, which may change while the node is gone.
+      if (connection.isGone || tested !== String(addresses)) tests = {};
+      tested = String(addresses);
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, text.alerts.title),

@@ -213,6 +213,7 @@ export function open() {
   return {
     title: () => text.calendars.title,
     refresh: () => question.refresh(),
+    hasDraft: () => [...drafts.values()].some(draft => draft.hasChanges),
     isPolled: true,
     draw() {
       if (!question.data) return h('p', { class: 'error' }, question.error);

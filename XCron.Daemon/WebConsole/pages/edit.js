@@ -1,6 +1,6 @@
 // A new task, or one that is edited: a form that says at once what it means, beside the request that it makes.
 
-import { get, may, post, Question } from '../core/api.js';
+import { ApiError, get, may, post, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { duration, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
@@ -11,9 +11,11 @@ import { checkControls, errorOf, reveal } from '../parts/form.js';
 import { Explained, ScheduleForm } from '../parts/schedule-form.js';
 import { nameAt, Unreadable } from '../parts/task-request.js';
 import { drawCall, drawFailure, drawNames, drawWhen } from '../parts/task-sections.js';
-import { creationOf, FirstSchedule, formValuesOf, partsOf, updateOf, zoneIn } from '../parts/task-values.js';
+import {
+  creationOf, differencesOf, FirstSchedule, formValuesOf, nameFor, partsOf, rebase, updateOf, zoneIn,
+} from '../parts/task-values.js';
 import { words } from '../texts/edit.js';
-import { mistakes } from '../texts/fields.js';
+import { fields, mistakes } from '../texts/fields.js';
 
 await loadStyles(new URL('edit.css', import.meta.url));
 
@@ -30,6 +32,7 @@ export function open(id) {
     title: () => editor.title,
     zone: () => zoneIn(editor.values),
     refresh: () => loaded,
+    hasDraft: () => editor.hasDraft,
     draw: () => may.write ? editor.draw() : h('h1', {}, text.readOnly),
   };
 }
@@ -39,6 +42,7 @@ class Editor {
   values = formValuesOf({ type: 1, format: FirstSchedule, timezone: readerZone(), name: may.names });
   /** @type {Form['error']} */
   error = null;
+  hasDraft = false;
 
   #saved = this.values;
   #queues = new Question('listQueues');
@@ -77,6 +81,7 @@ class Editor {
     const kind = name === 'format' ? partsOf(value).kind : 'repeating';
     this.values = { ...this.values, ...kind === 'repeating' ? { [name]: value } : partsOf(value) };
     this.error = null;
+    this.hasDraft = true;
     redraw();
     if (kind === 'after') setTimeout(() => document.getElementById('after')?.focus());
     if (!Explained.includes(name)) return;
@@ -110,15 +115,43 @@ class Editor {
 
       // The zone of the chain may not be known yet.
       if (this.values.kind === 'after') await this.schedule.explain();
-      const { call, body } = this.#request();
-      const answer = await post(call, body);
+      const answer = await (this.id ? this.#update() : this.#create());
       if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
-      navigate(`/tasks/${this.id ?? answer.task_id}`);
+      this.hasDraft = false;
+      await navigate(`/tasks/${this.id ?? answer.task_id}`);
     } catch (failure) {
       this.error = reveal(this.#explain(failure));
       redraw();
     }
   };
+
+  /** Only a name makes a create safe to repeat. So a task gets one, and keeps it if the outcome is unknown. */
+  async #create() {
+    const { body } = this.#request();
+    const name = body.name ?? nameFor(this.values);
+    try {
+      return await post('createTask', { ...body, name });
+    } catch (failure) {
+      const isRefused = failure instanceof ApiError && failure.field;
+      if (!isRefused) this.values = { ...this.values, name };
+      throw failure;
+    }
+  }
+
+  /** After another person's edit, the form takes over their changes, and says so before anything is saved. */
+  async #update() {
+    try {
+      return await post('updateTask', { ...this.#request().body, if_revision: this.#stored?.revision });
+    } catch (failure) {
+      if (!(failure instanceof ApiError) || failure.reason !== 'concurrent_change') throw failure;
+      const before = this.#saved;
+      this.#stored = await get('queryTask', { task_id: this.id });
+      this.#saved = formValuesOf(this.#stored, true);
+      this.values = rebase(this.values, before, this.#saved);
+      const labels = differencesOf(before, this.#saved).flatMap(name => fields[name]?.label ?? []);
+      throw new Error(words.editedMeanwhile(labels), { cause: failure });
+    }
+  }
 
   #test = async () => {
     const { method, url } = this.values;

@@ -166,6 +166,8 @@ function newsOf({ data, error, isCurrent }, stats, hour) {
   if (hour?.late) lines.push(['late', words.late(number(hour.late), number(ran))]);
   if (lines.length === 0 && data.notices.some(found => found.run || found.kind.startsWith('runs_'))) {
     lines.push(['late', words.notices]);
+  } else if (lines.length === 0 && hour && ran === 0 && stats?.tasks.running) {
+    lines.push(['quiet', words.noneEnded]);
   } else if (lines.length === 0) {
     lines.push(['ok', !hour ? words.teamIsWell : ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
   }

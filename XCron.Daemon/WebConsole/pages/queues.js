@@ -1,12 +1,12 @@
 // Queues: what each lets through and what waits in it. One click pauses a queue, another lets it go on.
 
-import { may, post, Question } from '../core/api.js';
+import { get, may, post, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { holdStill, redraw } from '../core/router.js';
 import { attempt } from '../parts/actions.js';
-import { checkControls, errorOf, input, reveal } from '../parts/form.js';
+import { checkControls, errorOf, input, mistakeAt, reveal } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
 import { words } from '../texts/queues.js';
 
@@ -24,9 +24,12 @@ export function open() {
   let isNew = false;
   let isUnused = false;
 
+  /** The values with which the form has opened. @type {Record<string, string>} */
+  let saved = {};
+
   /** @param {Queue} [queue] None to make a new one. */
   const edit = queue => {
-    const values = queue ? valuesOf(queue) : { queue_name: may.names };
+    const values = saved = queue ? valuesOf(queue) : { queue_name: may.names };
     isNew = !queue;
     isUnused = queue?.tasks === 0;
     /** @type {import('../parts/form.js').Form} */
@@ -50,12 +53,15 @@ export function open() {
   /** @param {Event} event */
   const save = async event => {
     event.preventDefault();
-    const { queue_name: name, max_per_second, max_concurrent } = form?.values ?? {};
+    const { queue_name: name, ...typed } = form?.values ?? {};
     try {
       checkControls(event);
-      const limit = (/** @type {string} */ typed) => typed ? Number(typed) : null;
-      const limits = { max_per_second: limit(max_per_second), max_concurrent: limit(max_concurrent) };
-      const { warnings } = await post('setQueue', { name, ...limits });
+      if (isNew && await exists(name)) throw mistakeAt('queue_name', words.taken(name));
+
+      // Somebody else may have changed the other limit since the form was opened.
+      const limits = Object.entries(typed).filter(([field, value]) => value !== saved[field])
+        .map(([field, value]) => [field, value ? Number(value) : null]);
+      const { warnings } = await post('setQueue', { name, ...Object.fromEntries(limits) });
       if (warnings) say(warnings.join(' '), { kind: 'warning' });
       form = null;
       await question.ask();
@@ -112,6 +118,7 @@ export function open() {
   return {
     title: () => text.queues.title,
     refresh: () => question.refresh(),
+    hasDraft: () => form !== null && form.values !== saved,
     isPolled: true,
     draw() {
       const queues = holdStill('queues', question.data?.queues ?? [], queue => queue.name);
@@ -131,6 +138,13 @@ export function open() {
       ];
     },
   };
+}
+
+/** @param {string} name */
+async function exists(name) {
+  /** @type {Answers['listQueues']} */
+  const { queues } = await get('listQueues');
+  return queues.some(queue => queue.name === name);
 }
 
 /**

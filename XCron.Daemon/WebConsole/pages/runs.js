@@ -2,7 +2,7 @@
 
 import { Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
-import { now, text, textOf } from '../core/language.js';
+import { now, number, text, textOf } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { keyOf, PastRuns } from '../parts/history.js';
 import { RunRange } from '../parts/run-range.js';
@@ -64,6 +64,14 @@ class Search {
     return [...this.#due.data?.runs ?? [], ...open, ...past?.runs ?? []];
   }
 
+  /** The statuses that may have more runs than the table shows among all runs. */
+  get cutStatuses() {
+    if (this.#isOnlyOpen) return [];
+    const open = this.#recent.data?.runs.filter(run => !run.end_time) ?? [];
+    const hasMoreOpen = open.length > OpenAmongAll;
+    return [...hasMoreOpen ? ['running', 'retrying', 'waiting'] : [], ...this.#due.data?.next_cursor ? ['due'] : []];
+  }
+
   /** @param {'ask' | 'refresh'} how */
   async load(how) {
     if (this.#range.mistake) return;
@@ -92,8 +100,9 @@ class Search {
       this.#size = Math.min(4 * this.#size, MaxInOneCall);
       this.show();
     };
-    const hasMore = this.#recent.data?.next_cursor && this.#size < MaxInOneCall;
-    return hasMore && h('button', { class: 'more', onclick }, text.more);
+    if (!this.#recent.data?.next_cursor) return null;
+    if (this.#size < MaxInOneCall) return h('button', { class: 'more', onclick }, text.more);
+    return h('p', { class: 'more quiet' }, words.onlyFirst(number(MaxInOneCall)));
   }
 }
 
@@ -125,6 +134,7 @@ export function open() {
         h('header', { class: 'title' }, h('h1', {}, text.runs.title), drawViews('/runs')),
         h('search', { class: 'toolbar' }, drawFilters(wanted, change), range.draw()),
         search.error && h('p', { class: 'error', role: 'alert' }, search.error),
+        drawCut(search.cutStatuses, change),
         rows.length > 0 ? drawRunTable(rows, range.since) : search.hasEnded && !search.error && drawNone(wanted, range),
         search.drawEnd(),
       ];
@@ -140,7 +150,8 @@ function drawFilters(wanted, change) {
   const want = name => event => change({ [name]: event.target.value });
 
   /** @param {string} name @param {string} label @param {string[][]} choices Each has its value and its text. */
-  const drawChoice = (name, label, choices) => h('select', { 'aria-label': label, onchange: want(name) },
+  const drawChoice = (name, label, choices) => h('select',
+    { 'aria-label': label, value: wanted[name] ?? '', onchange: want(name) },
     choices.map(([value, shown]) => h('option', { value, selected: value === (wanted[name] ?? '') }, shown)));
 
   return [
@@ -153,6 +164,11 @@ function drawFilters(wanted, change) {
     drawChoice('type', text.tasks.type, Object.entries(text.tasks.types).sort()),
   ];
 }
+
+/** @param {string[]} statuses @param {(changes: Record<string, string>) => void} change */
+const drawCut = (statuses, change) => statuses.length > 0 && h('p', { key: 'cut', id: 'cut', class: 'quiet' },
+  words.cut, statuses.map(status => [' ', h('button', { onclick: () => change({ status }) },
+    textOf({ ...text.state, ...text.outcome }, status))]));
 
 /** @param {Record<string, string>} wanted @param {RunRange} range */
 function drawNone(wanted, range) {

@@ -3,10 +3,8 @@
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, duration, number, text, time } from '../core/language.js';
-import { say, sayFailure } from '../core/notices.js';
 import { holdStill, navigate, redraw, release } from '../core/router.js';
-import { pause, remove, resume } from '../parts/actions.js';
-import { openHistory, pauseWithNote, repair, runNow } from '../parts/on-demand.js';
+import { changeMany, openHistory, repair, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { areMany, drawCounting, drawFamilies, FamilyCount } from '../parts/families.js';
 import {
@@ -15,13 +13,15 @@ import {
 
 const PageSize = 50;
 const MostInOneCall = 1000;
-const MaxSelected = 2000;
 const BodyShown = 120;
 const FamiliesShown = 20;
 const Repeating = 1;
 
 /** The id of a task, or of one of its runs. */
 const Id = /^\s*(\d{15,19})(-\d+)?\s*$/;
+
+/** Such as tenant:4. A URL is no tag. */
+const Tag = /^[^\s:/]+:[^/]/;
 
 /** Milliseconds without a key, after which the history is searched. */
 const TypingPause = 250;
@@ -34,8 +34,20 @@ const LastRunFailed = 'last_run_failed';
  * @extends {Question<'listTasks'>}
  */
 class Search extends Question {
+  /** The tag that the typed text is, or empty. A search for tenant:4 then leaves out tenant:42. */
+  #tag = '';
+
+  /** @param {Record<string, any>} filter */
+  withExactTag(filter) {
+    return this.#tag && this.#tag === filter.q && !filter.tag ? { ...filter, q: '', tag: this.#tag } : filter;
+  }
+
   /** @override @param {Record<string, any>} parameters */
-  async *answers({ limit, ...filter }) {
+  async *answers({ limit, ...typed }) {
+    const mayBeTag = Tag.test(typed.q ?? '') && typed.q !== this.#tag;
+    if (mayBeTag && (await get('listTasks', { tag: typed.q, limit: 1 })).tasks.length > 0) this.#tag = typed.q;
+    const filter = this.withExactTag(typed);
+
     /** @type {Task[]} */
     const tasks = [];
     const owner = Id.test(filter.q ?? '') && await findTask({ task_id: filter.q.match(Id)[1] });
@@ -80,8 +92,11 @@ export function open() {
   /** The search. It is also in the address, so that it can be shared. */
   const wanted = Object.fromEntries(new URLSearchParams(location.search));
 
-  /** @type {Map<string, Task>} By id. They stay selected when the list changes. */
+  /** @type {Map<string, Task>} By id. They stay selected when the list changes, but not in a new search. */
   const selected = new Map();
+
+  /** Whether all tasks that match are selected, also those that are not shown. */
+  let isAllSelected = false;
 
   /** @type {Task[]} */
   let shown = [];
@@ -97,10 +112,10 @@ export function open() {
   const isCounting = () => families.isOverdue && hasHadSecondPage;
   const isFolded = () => isOverview() && (isCounting() || areMany(families.data, PageSize));
   const refold = () => isFolded() !== isListFolded && search();
-  const filter = () => ({
-    ...common(), q: wanted.q, type: isFolded() ? Repeating : wanted.type, family: wanted.family,
-    match: wanted.match, order: wanted.order, limit: size,
+  const matching = () => ({
+    ...common(), q: wanted.q?.trim(), type: wanted.type, family: wanted.family, match: wanted.match,
   });
+  const filter = () => ({ ...matching(), ...isFolded() && { type: Repeating }, order: wanted.order, limit: size });
 
   /** @param {'ask' | 'refresh'} how */
   const loadFamilies = async how => {
@@ -149,6 +164,7 @@ export function open() {
   /** @param {string} name @param {string} value */
   const want = (name, value) => {
     wanted[name] = value;
+    if (name !== 'order') selectNone();
     past = undefined;
     size = PageSize;
     release('tasks');
@@ -167,13 +183,22 @@ export function open() {
   /** @param {(tasks: Task[]) => Promise<boolean | void>} action */
   const act = action => async () => {
     const current = new Map(shown.map(task => [task.task_id, task]));
-    if (await action([...selected].map(([id, task]) => current.get(id) ?? task))) selected.clear();
+    if (await action([...selected].map(([id, task]) => current.get(id) ?? task))) selectNone();
     await search();
   };
 
-  /** @param {Task[]} tasks @param {boolean} isSelected */
-  const select = (tasks, isSelected) => {
-    tasks.forEach(task => isSelected ? selected.set(task.task_id, task) : selected.delete(task.task_id));
+  /** @param {import('../parts/bulk-calls.js').Action} action @param {boolean} [asksForNote] */
+  const change = (action, asksForNote) => act(tasks =>
+    changeMany(action, { ...isAllSelected ? { filter: list.withExactTag(matching()) } : { tasks }, asksForNote }));
+
+  /** @param {Task} task */
+  const isSelected = task => isAllSelected || selected.has(task.task_id);
+
+  /** @param {Task[]} tasks @param {boolean} adds */
+  const select = (tasks, adds) => {
+    if (isAllSelected) shown.forEach(task => selected.set(task.task_id, task));
+    isAllSelected = false;
+    tasks.forEach(task => adds ? selected.set(task.task_id, task) : selected.delete(task.task_id));
     redraw();
   };
 
@@ -182,19 +207,17 @@ export function open() {
     const places = [task.task_id, event.shiftKey && lastToggled]
       .map(id => shown.findIndex(other => other.task_id === id)).filter(place => place >= 0);
     lastToggled = task.task_id;
-    select(shown.slice(Math.min(...places), Math.max(...places) + 1), !selected.has(task.task_id));
+    select(shown.slice(Math.min(...places), Math.max(...places) + 1), !isSelected(task));
   };
 
-  const selectMatching = async () => {
-    const all = new Search('listTasks');
-    await all.ask({ ...filter(), limit: MaxSelected });
-    if (all.error) sayFailure(all.error);
-    else if (all.data?.next_cursor) say(words.onlyFirst(number(MaxSelected)), { kind: 'warning' });
-    select(all.data?.tasks ?? [], true);
+  const selectMatching = () => {
+    select(shown, true);
+    isAllSelected = true;
   };
 
   const selectNone = () => {
     selected.clear();
+    isAllSelected = false;
     redraw();
   };
 
@@ -204,9 +227,9 @@ export function open() {
   };
 
   /** @param {Task} task */
-  const drawRow = task => h('tr', { key: task.task_id, class: selected.has(task.task_id) && 'selected' },
+  const drawRow = task => h('tr', { key: task.task_id, class: isSelected(task) && 'selected' },
     may.operate && h('td', {}, h('input', {
-      type: 'checkbox', checked: selected.has(task.task_id), onclick: toggle.bind(null, task),
+      type: 'checkbox', checked: isSelected(task), onclick: toggle.bind(null, task),
       'aria-label': words.select(nameOf(task)),
     })),
     h('td', {}, linkTo(task),
@@ -222,6 +245,21 @@ export function open() {
     h('td', {}, task.next_run_time && task.state === 'scheduled'
       ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
       : drawProgress(task.current_run) || drawState(task)));
+
+  const drawSelection = () => h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },
+    h('span', {}, isAllSelected ? words.allSelected : words.selected(number(selected.size))),
+    !isAllSelected && (list.data?.next_cursor || isFolded())
+      && h('button', { key: 'all', class: 'plain', onclick: selectMatching }, words.selectMatching),
+    [...selected.values()].some(task => needsRepair(task.next_repair)) && h('button', {
+      key: 'retry', class: 'primary',
+      onclick: isAllSelected ? change('retry') : act(all => repair(part => part.retryTasks(all))),
+    }, text.action.retry),
+    may.write && !isAllSelected && h('button', { key: 'run', onclick: act(runNow) }, text.action.run),
+    h('button', { onclick: change('pause') }, text.action.pause),
+    h('button', { onclick: change('pause', true) }, text.action.pauseWithNote),
+    h('button', { onclick: change('resume') }, text.action.resume),
+    may.write && h('button', { onclick: change('delete') }, text.action.remove),
+    h('button', { class: 'plain', 'aria-label': text.cancel, onclick: selectNone }, '×'));
 
   /** A task that is gone can still be in the history. */
   const drawNothing = () => {
@@ -265,7 +303,7 @@ export function open() {
         tasks.length > 0 && h('table', { id: 'tasks' },
           h('thead', {}, h('tr', {},
             may.operate && h('td', {}, h('input', {
-              type: 'checkbox', checked: tasks.every(task => selected.has(task.task_id)),
+              type: 'checkbox', checked: tasks.every(isSelected),
               'aria-label': words.selectShown,
               onchange: (/** @type {any} */ event) => select(tasks, event.target.checked),
             })),
@@ -281,18 +319,7 @@ export function open() {
           h('ul', { class: 'lines' },
             isCounting() && drawCounting(),
             drawFamilies(families.data, FamiliesShown, location.search.replace('?', '&')))),
-        selected.size > 0 && h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },
-          h('span', {}, words.selected(number(selected.size))),
-          list.data?.next_cursor && h('button', { class: 'plain', onclick: selectMatching }, words.selectMatching),
-          [...selected.values()].some(task => needsRepair(task.next_repair)) && h('button', {
-            key: 'retry', class: 'primary', onclick: act(all => repair(part => part.retryTasks(all))),
-          }, text.action.retry),
-          may.write && h('button', { onclick: act(runNow) }, text.action.run),
-          h('button', { onclick: act(pause) }, text.action.pause),
-          h('button', { onclick: act(pauseWithNote) }, text.action.pauseWithNote),
-          h('button', { onclick: act(resume) }, text.action.resume),
-          may.write && h('button', { onclick: act(remove) }, text.action.remove),
-          h('button', { class: 'plain', 'aria-label': text.cancel, onclick: selectNone }, '×')),
+        selected.size > 0 && drawSelection(),
       ];
     },
   };

@@ -9,7 +9,6 @@ import { isManual, nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
 
 export const CallsAtOnce = 25;
-const TasksInOneCall = 1000;
 const LinesShown = 8;
 
 /** @typedef {Pick<Task, 'task_id'> & Partial<Task> & { chainZone?: string }} Known */
@@ -62,29 +61,30 @@ export async function unedited(tasks) {
 }
 
 /**
- * Makes one call for each task. The notice and its undo cover only the tasks that have changed.
+ * Makes one call for each task, and says which have changed.
  * @param {string} call @param {Known[]} tasks @param {(what: string) => string} words
  * @param {object} [options]
- * @param {(done: Known[]) => unknown} [options.undo]
- * @param {(answers: any[]) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
- * @param {(task: Known) => object} [options.fieldsOf] Further fields of the call.
+ * @param {() => unknown} [options.undo]
+ * @param {(answer: any) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
+ * @param {object} [options.fields] Further fields of the call.
  */
-export async function change(call, tasks, words, { undo, effectOf = warningsOf, fieldsOf } = {}) {
+export async function change(call, tasks, words, { undo, effectOf, fields } = {}) {
   /** @type {Known[]} */
   const done = [];
-  /** @type {object[]} */
-  const answers = [];
+  /** @type {string[]} */
+  const warnings = [];
+  let effect = '';
   for (const some of chunks(tasks, CallsAtOnce)) {
     await Promise.all(some.map(async task => {
-      const answer = await attempt(call, { task_id: task.task_id, ...fieldsOf?.(task) });
+      const answer = await attempt(call, { task_id: task.task_id, ...fields });
       if (!answer) return;
-      done.push({ ...task, state: undefined });
-      answers.push({ ...answer, task });
+      done.push(task);
+      effect += effectOf?.(answer) ?? '';
+      warnings.push(...answer.warnings ?? []);
     }));
   }
-  const effect = effectOf(answers);
-  const options = /** @type {const} */ ({ kind: effect && 'warning', undo: undo && (() => undo(done)) });
-  if (done.length > 0) say(words(named(done)) + effect, options);
+  effect += firstOf(warnings).map(warning => ` · ${warning}`).join('');
+  if (done.length > 0) say(words(named(done)) + effect, { kind: effect ? 'warning' : '', undo });
   return done.length > 0 || tasks.length === 0;
 }
 
@@ -93,18 +93,21 @@ export const isPausedByRestore = task => task.paused_by === 'restore';
 
 /**
  * A pause that was taken over cannot be given back, and a resume in its place would send callbacks.
- * @param {Known[]} tasks @param {(task: Known) => { note?: string, until?: string }} [fieldsOf]
- * @returns {Promise<boolean>}
+ * @param {Known} task @param {{ note?: string, until?: string }} [fields] @returns {Promise<boolean>}
  */
-export const pause = (tasks, fieldsOf) => change(
-  'pauseTask', tasks.filter(task => task.state !== 'paused' || isPausedByRestore(task)), text.done.paused,
-  { undo: tasks.some(isPausedByRestore) ? undefined : resume, fieldsOf });
+export const pause = (task, fields) => change('pauseTask', [task], text.done.paused, {
+  undo: isPausedByRestore(task) ? undefined : () => resume(task),
+  fields,
+});
 
-/** Its undo gives each task its note and its end again. @param {Known[]} tasks */
-export const resume = tasks => change('resumeTask', tasks, text.done.resumed, {
-  undo: done => pause(done, ({ pause_note: note, paused_until: end }) =>
-    ({ note, until: Number(end) > now() ? end : undefined })),
-  effectOf: effectOfResume,
+/** The fields that make a pause again. @param {{ pause_note?: string, paused_until?: string }} pause */
+export const fieldsOfPause = ({ pause_note: note, paused_until: end }) =>
+  ({ note, until: Number(end) > now() ? end : undefined });
+
+/** @param {Known} task @returns {Promise<boolean>} */
+export const resume = task => change('resumeTask', [task], text.done.resumed, {
+  undo: () => pause(task, fieldsOfPause(task)),
+  effectOf: answer => effectOfResume(task, answer),
 });
 
 /** @param {string} name */
@@ -113,66 +116,12 @@ export async function resumeQueue(name) {
   if (await attempt('setQueue', { name, paused: false })) say(text.done.resumed(name), { undo });
 }
 
-/** @param {{ warnings?: string[] }[]} answers */
-const warningsOf = answers =>
-  firstOf(answers.flatMap(answer => answer.warnings ?? [])).map(warning => ` · ${warning}`).join('');
-
-/** @param {{ task: Known, missed?: number, runs_now?: string, warnings?: string[] }[]} answers */
-function effectOfResume(answers) {
-  const missed = answers.reduce((sum, answer) => sum + (answer.missed ?? 0), 0);
-  const starts = answers.flatMap(({ task, runs_now: unix }) => unix ? timeOf(task, unix) : []);
+/** @param {Known} task @param {{ missed?: number, runs_now?: string }} answer */
+function effectOfResume(task, { missed, runs_now: start }) {
   const words = text.done;
-  return (missed > 0 ? words.missed(number(missed)) : '') + (
-    starts.length > 1 ? words.manyStart(number(starts.length))
-      : starts.length > 0 ? words.starts(starts[0]) : missed > 0 ? words.noneStarts : '')
-    + warningsOf(answers);
-}
-
-/** The node lists the tasks as they are before the question, and deletes only those. @param {Known[]} tasks */
-export async function remove(tasks) {
-  const plan = await listForDelete(tasks).catch(sayFailure);
-  if (!plan) return false;
-  const question = { title: text.remove.title(named(tasks)), loss: text.remove.loss, action: text.action.remove };
-  if (!await confirmLoss(question)) return false;
-
-  /** @type {Set<string>} */
-  const listed = new Set(plan.map(element => element.split(':')[0]));
-  let count = 0;
-  for (const task_ids of chunks(plan, TasksInOneCall)) {
-    /** @type {Answers['changeTasks'] | undefined} */
-    const answer = await attempt('changeTasks', { action: 'delete', task_ids });
-    if (!answer) return false;
-    count += answer.changed + answer.unchanged;
-    if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
-    if (answer.refused === 0) continue;
-    const [first] = answer.errors;
-    const what = answer.refused === 1 ? nameOf(first) : text.tasks.count(number(answer.refused));
-    say(text.done.kept(what, first.message), { kind: 'warning' });
-  }
-
-  // These say why they are refused. Or their followers were in another list, and are gone now.
-  const others = await unedited(tasks.filter(task => !listed.has(task.task_id)));
-  for (const task of followersFirst(others)) {
-    if (await attempt('deleteTask', { task_id: task.task_id })) count++;
-  }
-  if (count > 0) say(text.done.removed(count === tasks.length ? named(tasks) : text.tasks.count(number(count))));
-  return count > 0;
-}
-
-/** @param {Known[]} tasks @returns {Promise<string[]>} */
-async function listForDelete(tasks) {
-  const lists = await Promise.all(chunks(tasks.map(task => task.task_id), TasksInOneCall).map(task_ids =>
-    post('changeTasks', { action: 'delete', task_ids, dry_run: true, list_ids: true })));
-  return lists.flatMap(list => list.task_ids ?? []);
-}
-
-/** A task can be deleted only after its followers. @param {Known[]} tasks */
-function followersFirst(tasks) {
-  const ids = new Set(tasks.map(task => task.task_id));
-  const followers = Map.groupBy(tasks, task => task.predecessor);
-  const order = tasks.filter(task => !ids.has(task.predecessor ?? ''));
-  for (const task of order) order.push(...followers.get(task.task_id) ?? []);
-  return order.reverse();
+  const skipped = missed ? words.missed(number(missed)) : '';
+  if (start) return skipped + words.starts(timeOf(task, start));
+  return skipped && skipped + words.noneStarts;
 }
 
 /** @typedef {Pick<Run, 'scheduled_time'> & Partial<Run>} Wanted A run, or a scheduled time that has none. */

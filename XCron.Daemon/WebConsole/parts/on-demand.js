@@ -5,11 +5,8 @@ import { sayFailure } from '../core/notices.js';
 /** @typedef {import('./actions.js').Known} Known */
 /** @typedef {import('./actions.js').Wanted} Wanted */
 
-/** @param {Known[]} tasks */
-export async function pauseWithNote(tasks) {
-  const part = await import('./pause-note.js').catch(sayFailure);
-  return part ? part.askAndPause(tasks) : false;
-}
+/** @param {Known} task */
+export const pauseWithNote = task => import('./pause-note.js').then(part => part.askAndPause(task), sayFailure);
 
 /** @param {Known[]} tasks */
 export const runNow = tasks => import('./run-now.js').then(part => part.askAndRun(tasks), sayFailure);
@@ -29,9 +26,9 @@ export const dismiss = (task, runs) => import('./dismissal.js').then(part => par
 /** @param {Run[]} runs */
 export const dismissEach = runs => import('./dismissal.js').then(part => part.dismissEach(runs)).catch(sayFailure);
 
-/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter @param {Finding} found */
-export const changeFamily = (action, filter, found) =>
-  import('./family-actions.js').then(part => part.askAndChange(action, filter, found)).catch(sayFailure);
+/** @param {Parameters<typeof import('./bulk.js').changeMany>} request */
+export const changeMany = (...request) =>
+  import('./bulk.js').then(part => part.changeMany(...request)).catch(sayFailure);
 
 /** @param {(part: typeof import('./backfill.js')) => Promise<void>} action */
 export const backfill = action => import('./backfill.js').then(action).catch(sayFailure);

@@ -5,13 +5,23 @@ import { now, text } from '../core/language.js';
 import { askFirst } from '../core/notices.js';
 import { fromWallTime, zone } from '../core/zones.js';
 import { words } from '../texts/changes.js';
-import { isPausedByRestore, named, pause } from './actions.js';
+import { isPausedByRestore, pause } from './actions.js';
+import { nameOf } from './runs.js';
 
 /** Without a limit, the field takes years of six digits. */
 const LastWallTime = '9999-12-31T23:59';
 
-/** @param {import('./actions.js').Known[]} tasks */
-export async function askAndPause(tasks) {
+/** @param {import('./actions.js').Known} task */
+export async function askAndPause(task) {
+  const fields = await askForNote(nameOf(task), isPausedByRestore(task));
+  if (fields) await pause(task, fields);
+}
+
+/**
+ * @param {string} what @param {boolean} takesOver Whether a restore has paused one of the tasks.
+ * @returns {Promise<{ note?: string, until?: string } | undefined>} The fields of the call. Nothing after Cancel.
+ */
+export async function askForNote(what, takesOver) {
   /** @type {string | undefined} */
   let until;
   const isPast = () => Number(until) <= now();
@@ -19,8 +29,8 @@ export async function askAndPause(tasks) {
   /** @param {any} event */
   const setEnd = ({ target }) => { until = target.value ? String(fromWallTime(target.value)) : undefined; };
   const { choice, note } = await askFirst(() => ({
-    title: words.pauseTitle(named(tasks)),
-    loss: words.othersSee + (tasks.some(isPausedByRestore) ? words.takenOver : ''),
+    title: words.pauseTitle(what),
+    loss: words.othersSee + (takesOver ? words.takenOver : ''),
     fields: h('label', { class: 'field' }, words.resumeAt(zone()),
       h('input', { type: 'datetime-local', max: LastWallTime, oninput: setEnd, 'aria-invalid': isPast() && 'true' }),
       isPast() && h('p', { class: 'error', role: 'alert' }, words.hasPassed)),
@@ -29,5 +39,5 @@ export async function askAndPause(tasks) {
     action: text.action.pause,
     isSafe: true,
   }));
-  return choice === 'yes' && pause(tasks, () => ({ note: note || undefined, until }));
+  return choice === 'yes' ? { note: note || undefined, until } : undefined;
 }

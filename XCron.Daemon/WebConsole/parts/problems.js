@@ -7,7 +7,7 @@ import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/problems.js';
 import { resume, resumeQueue } from './actions.js';
 import { drawProblems, findingsOf, problemOf } from './findings.js';
-import { backfill, changeFamily, repair } from './on-demand.js';
+import { backfill, changeMany, repair } from './on-demand.js';
 import { drawAction, drawLink, drawNextStep } from './remedies.js';
 import { linkTo } from './runs.js';
 
@@ -71,7 +71,7 @@ const drawTask = (task, kind, after) => h('li', { key: task.task_id },
   h('span', { class: 'end' },
     task.since && h('small', {}, text.alerts.since, time(task.since)),
     may.operate && kind === 'tasks_paused' && drawAction(after, text.action.resume,
-      () => get('queryTask', { task_id: task.task_id }).then(known => resume([known])))));
+      () => get('queryTask', { task_id: task.task_id }).then(resume))));
 
 /** The actions that are about more than one run. @param {Finding} found @param {After} after */
 function drawButtons(found, after) {
@@ -80,7 +80,7 @@ function drawButtons(found, after) {
 
   /** @param {'retry' | 'dismiss' | 'resume'} action @param {string} label @param {ActionFilter} [filter] */
   const forFamily = (action, label, filter) =>
-    filter && drawAction(after, label, () => changeFamily(action, filter, found));
+    filter && drawAction(after, label, () => changeMany(action, { filter, found }));
 
   const retryTask = () => repair(async part => part.retryTask(await get('queryTask', { task_id: run?.task_id })));
   return (may.operate ? actions : []).map(({ action, filter }) => {

@@ -21,7 +21,7 @@ export const drawAction = (after, label, action) => h('button', {
 /** A run that has yet to start has nothing to retry. @param {Task} task @param {Run} run @param {After} after */
 export function drawRemedies(task, run, after) {
   return may.operate && [
-    run.cause === 'paused' ? drawAction(after, text.action.resume, () => resume([task]))
+    run.cause === 'paused' ? drawAction(after, text.action.resume, () => resume(task))
       : canTryNow(task, run) ? drawAction(after, text.action.tryNow, () => retry(task, run))
       : needsRepair(run) && !(run.cause && run.missed) && drawAction(after, text.action.retry, () => retry(task, run)),
     drawAction(after, text.action.dismiss, () => dismiss(task, [run])),
@@ -45,7 +45,7 @@ export function drawNextStep({ task_id, scheduled_time, next, queue = '', action
 
   return actions.map(({ action }) => {
     switch (action) {
-      case 'resume': return button(text.action.resume, task => resume([task]));
+      case 'resume': return button(text.action.resume, resume);
       case 'resume_queue': return drawAction(after, text.action.resumeQueue, () => resumeQueue(queue));
       case 'retry': return button(text.action.retry, task => retry(task, { scheduled_time }));
       case 'try_now': return button(text.action.tryNow, task => retry(task, { scheduled_time }));

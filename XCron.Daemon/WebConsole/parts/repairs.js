@@ -7,6 +7,7 @@ import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { zone } from '../core/zones.js';
 import { words } from '../texts/repairs.js';
 import { attempt, chunks, firstOf, startsFollowers, unedited, workOf } from './actions.js';
+import { carryOut, planOf as planMany } from './bulk-calls.js';
 import { runAt } from './run-list.js';
 import { nameOf, needsRepair } from './runs.js';
 
@@ -17,7 +18,7 @@ const PauseMs = 500;
 const MaxWaitForRoomMs = 600_000;
 
 /** The question has not counted these runs, so the result does not count them as refused. */
-const NotAskedFor = ['dismissed', 'in_doubt'];
+const NotAskedFor = ['dismissed', 'in_doubt', 'not_shown'];
 
 /** No run has this attempt, so a make-up does not retry a run that the time has got meanwhile. */
 const NoAttempt = 2 ** 31 - 1;
@@ -129,6 +130,7 @@ async function retryAll(rows, task) {
   ].filter(Boolean).join(' ');
   if (runs.length === 0) return say(warning || words.nothing, { kind: 'warning' });
 
+  const listed = await listAsShown(task ? [task] : runs.filter(run => run.type === Once));
   const count = number(runs.length);
   const lines = linesOf(shown, task);
   const { choice } = await askFirst({
@@ -139,7 +141,7 @@ async function retryAll(rows, task) {
     title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
   });
   if (!isWanted || task && (await unedited([task])).length === 0) return;
-  const { started, existing } = await (choice === 'yes' ? repairAll(runs, task) : repeatEach(runs));
+  const { started, existing } = await (choice === 'yes' ? repairAll(runs, listed, task) : repeatEach(runs));
   const refused = runs.length - started - existing;
   say([
     (choice === 'yes' ? words.retrying : words.repeating)(number(started)),
@@ -169,24 +171,32 @@ function linesOf(runs, task) {
 }
 
 /**
- * The node goes on if this tab is closed. A list can have only some failures of a periodic task, so those are named.
- * @param {Run[]} runs @param {Known} [task]
+ * With these in place of their ids, the node leaves out the runs that fail while the question is open.
+ * @param {{ task_id: string }[]} tasks
  */
-async function repairAll(runs, task) {
-  const ids = task ? [task.task_id] : runs.filter(run => run.type === Once).map(run => run.task_id);
-  const named = task ? [] : runs.filter(run => run.type !== Once);
-  const counts = { started: 0, existing: runs.length - named.length };
-  for (const task_ids of chunks(ids, RunsInOneCall)) {
-    /** @type {Answers['changeTasks']} */
-    const answer = await post('changeTasks', { action: 'retry', task_ids });
-    const leftOut = (answer.left_out ?? []).filter(left => !NotAskedFor.includes(left.reason));
-    counts.started += answer.runs ?? 0;
-    counts.existing -= (answer.runs ?? 0) + answer.refused + leftOut.reduce((sum, left) => sum + left.count, 0);
-    if (leftOut.length > 0) say(firstOf(answer.warnings ?? []).join(' '), { kind: 'warning' });
-    if (answer.refused) sayFailure(answer.errors[0].message);
-  }
+async function listAsShown(tasks) {
+  const ids = tasks.map(task => task.task_id);
+  const listed = new Map((await planMany('retry', ids)).task_ids.map(one => [one.split(':')[0], one]));
 
-  counts.existing = Math.max(0, counts.existing);
+  // The node says why it leaves out a task that its plan does not have.
+  return ids.map(id => listed.get(id) ?? id);
+}
+
+/**
+ * A list can have only some failures of a periodic task, so those are named.
+ * @param {Run[]} runs @param {string[]} listed The one-time tasks, or the only task. @param {Known} [task]
+ */
+async function repairAll(runs, listed, task) {
+  const named = task ? [] : runs.filter(run => run.type !== Once);
+  const answer = await carryOut('retry', listed);
+  if (answer.failure) throw new Error(answer.failure);
+  const leftOut = (answer.left_out ?? []).filter(left => !NotAskedFor.includes(left.reason));
+  if (leftOut.length > 0) say(firstOf(answer.warnings ?? []).join(' '), { kind: 'warning' });
+  if (answer.refused) sayFailure(answer.errors[0].message);
+
+  const started = answer.runs ?? 0;
+  const notSent = answer.refused + leftOut.reduce((sum, left) => sum + left.count, 0);
+  const counts = { started, existing: Math.max(0, runs.length - named.length - started - notSent) };
   await Promise.all([...Map.groupBy(named, run => run.task_id).values()].map(async ofTask => {
     // An error stops a task, so that no later time overtakes the one that was refused.
     for (const run of ofTask) counts[await repairOne(run)]++;

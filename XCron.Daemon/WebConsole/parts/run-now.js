@@ -30,7 +30,7 @@ export async function askAndRun(tasks) {
   const agreed = await unedited(tasks);
   const [moved, added] = [agreed.filter(awaitsItsTime), agreed.filter(task => !awaitsItsTime(task))];
   const results = await Promise.all([
-    change('updateTask', moved, text.done.started, { fieldsOf: () => ({ format: '+0s' }) }),
+    change('updateTask', moved, text.done.started, { fields: { format: '+0s' } }),
     change('runTask', added, text.done.started),
   ]);
   return results.every(Boolean);

@@ -6,6 +6,9 @@ import { words } from '../texts/run-table.js';
 import { drawFacts, drawRowStatus, isAct, keyOf, timeOfRow } from './history.js';
 import { drawLength, drawNextAttempt, uniqueNameOf } from './runs.js';
 
+/** Seconds after its time. A run that starts later than this also shows its start. */
+const LateAfter = 5;
+
 /** @param {(PastRun | Run)[]} runs @param {number} [since] Where the chosen time begins. */
 export function drawRunTable(runs, since = 0) {
   const succeeded = new Set(runs.filter(run => run.status === 'ok').map(run => run.run_id));
@@ -26,12 +29,14 @@ function drawRun(run, since, isRepaired) {
   const isBeforeRange = Number(timeOfRow(run)) < since;
   const wasRetried = Number(attempt) > 1;
   const end = run.end_time && (isBeforeRange || wasRetried) && [words.ended, time(run.end_time, dateAndClock)];
+  const isLate = !wasRetried && Number(run.start_time) - Number(run.scheduled_time) > LateAfter;
   return h('tr', { key: keyOf(run) },
     h('td', { class: 'time' }, run.run_id ? h('a', { class: 'link', href: `/runs/${run.run_id}` }, when) : when),
     h('td', { class: 'task' }, h('a', { class: 'name', href: `/tasks/${run.task_id}`, title: name }, name)),
     h('td', { class: 'state' }, drawRowStatus(run)),
     h('td', { class: 'result quiet' },
-      drawFacts(run, end), drawNextAttempt(run), isRepaired && [' · ', h('strong', {}, words.repaired)]),
+      drawFacts(run, end || isLate && [words.started, time(run.start_time, dateAndClock)]),
+      drawNextAttempt(run), isRepaired && [' · ', h('strong', {}, words.repaired)]),
     h('td', { class: 'attempt quiet' }, attempt && [
       h('span', { class: 'wide-only' }, attempt), h('span', { class: 'narrow-only' }, text.task.attempt(attempt)),
     ]),

@@ -5,8 +5,8 @@ import { h } from '../core/elements.js';
 import { ahead, dateAndClock, text, time } from '../core/language.js';
 import { drawMenu } from '../core/menu.js';
 import { navigate } from '../core/router.js';
-import { isPausedByRestore, pause, remove, resume, zoneOf } from './actions.js';
-import { backfill, pauseWithNote, runNow } from './on-demand.js';
+import { isPausedByRestore, pause, resume, zoneOf } from './actions.js';
+import { backfill, changeMany, pauseWithNote, runNow } from './on-demand.js';
 import { drawAction, drawLink } from './remedies.js';
 import {
   drawLength, drawNextAttempt, drawSchedule, drawState, drawStatus, errorOf, holderOf, isHeld, isManual, statusOf,
@@ -37,7 +37,7 @@ export function drawHeader(task, runs, view, drawPause) {
       drawFact(words.target, h('code', {}, method, ' ', url)),
       drawFact(text.tasks.state, state, isHeld(task) ? holderOf(task) : nextAttempt),
       drawLastRun(task, runs.find(run => run.start_time) ?? task.last_run),
-      drawNextRun(task)),
+      drawNextRun(task) || task.due_time && drawFact(words.dueAt, time(task.due_time, dateAndClock))),
     task.paused && drawPause && h('p', { class: 'warning' }, drawPause(task)),
     task.set && h('p', { class: 'quiet' }, words.managed(task.set)));
 }
@@ -71,17 +71,18 @@ function drawActions(task, view, isRetrying) {
   const words = text.action;
   const isAlive = mayRunAgain(task) || isManual(task);
   const all = {
-    resume: task.paused && drawAction(view.after, words.resume, () => resume([task])),
-    pause: !task.paused && mayRunAgain(task) && drawAction(view.after, words.pause, () => pause([task])),
+    resume: task.paused && drawAction(view.after, words.resume, () => resume(task)),
+    pause: !task.paused && mayRunAgain(task) && drawAction(view.after, words.pause, () => pause(task)),
     run: may.write && !(sparesService(task) && isRetrying) && drawAction(view.after, words.run, () => runNow([task])),
     edit: may.write && drawLink(`/tasks/${task.task_id}/edit`, words.edit),
     range: may.write && timeZone && canBackfill(task) && drawAction(view.after, words.runRange,
       () => backfill(part => part.askAndBackfill(task, timeZone, view.chosen ?? task.last_run?.scheduled_time))),
     note: (task.paused ? isPausedByRestore(task) : mayRunAgain(task))
-      && drawAction(view.after, task.paused ? words.keepPaused : words.pauseWithNote, () => pauseWithNote([task])),
+      && drawAction(view.after, task.paused ? words.keepPaused : words.pauseWithNote, () => pauseWithNote(task)),
     duplicate: may.write && drawLink(`/new?from=${task.task_id}`, words.duplicate),
-    remove: may.write
-      && h('button', { onclick: async () => await remove([task]) && navigate('/tasks') }, words.remove),
+    remove: may.write && h('button', {
+      onclick: async () => await changeMany('delete', { tasks: [task] }) && navigate('/tasks'),
+    }, words.remove),
   };
   const front = task.paused ? [all.resume, all.edit]
     : isManual(task) ? [all.run, all.edit]

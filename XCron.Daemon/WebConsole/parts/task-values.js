@@ -43,11 +43,36 @@ export function formValuesOf(task, isEdited) {
     ...parts,
     timezone,
     format: parts.kind === 'repeating' ? task.format : FirstSchedule,
-    when: isOnce && task.next_run_time ? toWallTime(Number(task.next_run_time), timezone) : proposed,
+    when: task.due_time ? toWallTime(Number(task.due_time), timezone) : proposed,
     promise: storedAnswerOf(task),
     chainZone: '',
     defaultZone: '',
   };
+}
+
+/** The end of the URL's path and a random part, such as settle-3f9a1c2e. @param {Values} values */
+export function nameFor({ url }) {
+  const word = url.match(/[^/]\/([\w-]{1,40})\/?([?#]|$)/)?.[1] ?? 'task';
+  return `${word}-${crypto.getRandomValues(new Uint32Array(1))[0].toString(16)}`;
+}
+
+/** The names of the values that differ. @param {Values} one @param {Values} other */
+export const differencesOf = (one, other) => Object.keys(one).filter(name => one[name] !== other[name]);
+
+/**
+ * Makes the edits that led from `before` to `edited` again, on the task as it is now. Headers and tags are merged line
+ * by line, so that adding one header does not put back the old value of another.
+ * @param {Values} edited @param {Values} before @param {Values} current @returns {Values}
+ */
+export function rebase(edited, before, current) {
+  const values = { ...current };
+  for (const name of differencesOf(edited, before)) {
+    const [own, old, theirs] = [edited, before, current].map(one => (one[name] ?? '').split('\n'));
+    const kept = theirs.filter(line => line && (own.includes(line) || !old.includes(line)));
+    const added = own.filter(line => !old.includes(line) && !kept.includes(line));
+    values[name] = ['headers', 'tags'].includes(name) ? [...kept, ...added].join('\n') : edited[name];
+  }
+  return values;
 }
 
 /** @param {Partial<Task>} task @returns {Answer} */

@@ -8,7 +8,8 @@ export const chinese = {
   skip: '跳到正文',
   pages: '页面',
   gone: '此节点没有响应。页面保留它最后的数据，时间为 ',
-  readOnly: '此密钥只有读取权限。',
+  readOnly: '创建和编辑任务需要 write 角色。',
+  draft: { title: '不保存就离开？', loss: '在此输入的内容将会丢失。', action: '离开' },
   limited: names => `此密钥仅限以 ${names} 开头的名称`,
   noAnswer: '节点没有响应。重试之前，请先确认操作是否已经完成。',
   undo: '撤销',
@@ -23,6 +24,7 @@ export const chinese = {
   now: {
     title: '概览',
     allOnTime: runs => `过去一小时的 ${runs} 次执行全部准时`,
+    noneEnded: '有执行正在进行，过去一小时还没有结束的执行',
     nothingRan: '一切平静：过去一小时没有到期的任务',
     tasks: (count, state) => `${state} ${count} 个`,
     notEnded: '执行中或重试中',
@@ -152,11 +154,9 @@ export const chinese = {
     resumed: what => `已恢复 ${what}`,
     started: what => `已开始执行 ${what}`,
     removed: what => `已删除 ${what}`,
-    kept: (what, why) => `未删除 ${what}：${why}`,
     edited: what => `${what} 在显示之后被修改过，未作处理`,
     missed: count => `。跳过了 ${count} 次执行`,
     starts: time => `。立即开始 1 次执行，计划时间为 ${time}。`,
-    manyStart: count => `。${count} 次执行立即开始。`,
     noneStarts: '。没有立即开始的执行。',
     cancelled: what => `已取消 ${what} 的这次执行`,
     copied: '已复制',
@@ -164,7 +164,6 @@ export const chinese = {
 
   remove: {
     title: what => `删除 ${what}？`,
-    loss: '不会再有新的执行，已经发出的回调无法撤回。过去的执行在保留期内（默认 30 天）仍在历史记录中，但不含响应和日志。',
   },
 
   send: {
@@ -235,7 +234,7 @@ export const chinese = {
     select: name => `选择 ${name}`,
     selectShown: '选择显示的全部任务。按住 Shift 点击任务可连续选择',
     selectMatching: '选择全部符合条件的',
-    onlyFirst: count => `还有更多任务符合条件，只选择了前 ${count} 个。`,
+    allSelected: '已选择全部符合条件的任务',
     selection: '选中的任务',
     selected: count => `已选 ${count} 个`,
   },
@@ -244,6 +243,7 @@ export const chinese = {
     lastRun: '上次执行',
     none: '暂无',
     due: '到期于',
+    dueAt: '计划时间',
     runs: '执行记录',
     attention: count => `${count} 次执行需要处理`,
     backfill: (done, total) => `补跑进度：${done} / ${total}`,

@@ -6,6 +6,9 @@ const english = {
   title: 'New task',
   change: 'Edit task',
   notLoaded: 'This task could not be loaded.',
+  editedMeanwhile: (/** @type {string[]} */ labels) =>
+    `The task has changed since you opened it${labels.length > 0 ? `: ${labels.join(', ')}` : ''}. `
+    + 'The form now has those changes and yours. Check it, and save again.',
   when: 'When it runs',
   kinds: { repeating: 'Repeating', after: 'After another task', once: 'Once', manual: 'Only when started' },
   manual: 'It has no schedule. Start it with “Run now”, xcron run or runTask, and give each run its own body.',
@@ -74,6 +77,8 @@ const chinese = {
   title: '新建任务',
   change: '编辑任务',
   notLoaded: '无法加载这个任务。',
+  editedMeanwhile: labels => `任务在你打开表单之后已被修改${labels.length > 0 ? `：${labels.join('、')}` : ''}。`
+    + '表单现在同时包含那些修改和你的修改，请检查后再次保存。',
   when: '何时执行',
   kinds: { repeating: '周期执行', after: '在另一任务之后', once: '执行一次', manual: '仅手动执行' },
   manual: '没有调度。通过“立即执行”、xcron run 或 runTask 启动，每次都可以使用单独的请求体。',

@@ -9,7 +9,8 @@ export const english = {
   skip: 'Skip to content',
   pages: 'Pages',
   gone: 'This node is not responding. This is its last data, from ',
-  readOnly: 'This key can only read.',
+  readOnly: 'Creating and editing tasks needs the role write.',
+  draft: { title: 'Leave without saving?', loss: 'What you have typed here is lost.', action: 'Leave' },
   limited: (names = '') => `This key is limited to names that begin with ${names}`,
   noAnswer: 'The node did not respond. Check whether the change was made before you try again.',
   undo: 'Undo',
@@ -26,6 +27,7 @@ export const english = {
     allOnTime: (runs = '') => runs === '1'
       ? 'The one run in the last hour started on time'
       : `All ${runs} runs in the last hour started on time`,
+    noneEnded: 'Runs are under way, and none has ended in the last hour',
     nothingRan: 'All quiet: no runs in the last hour',
     tasks: (count = '', state = '') => `${count} ${state}`,
     notEnded: 'running or retrying',
@@ -157,11 +159,9 @@ export const english = {
     resumed: (what = '') => `Resumed ${what}`,
     started: (what = '') => `Started ${what}`,
     removed: (what = '') => `Deleted ${what}`,
-    kept: (what = '', why = '') => `Did not delete ${what}: ${why}`,
     edited: (what = '') => `Left ${what} alone: edited since it was shown`,
     missed: (count = '') => `. ${count} ${count === '1' ? 'run was' : 'runs were'} skipped`,
     starts: (time = '') => `. One run starts now, for ${time}.`,
-    manyStart: (count = '') => `. ${count} runs start now.`,
     noneStarts: '. Nothing starts now.',
     cancelled: (what = '') => `Cancelled the run of ${what}`,
     copied: 'Copied',
@@ -169,8 +169,6 @@ export const english = {
 
   remove: {
     title: (what = '') => `Delete ${what}?`,
-    loss: 'No further runs start, and callbacks that were already sent are not recalled. '
-      + 'Past runs stay in the history for as long as it is kept, by default 30 days, without responses and logs.',
   },
 
   send: {
@@ -244,7 +242,7 @@ export const english = {
     select: (name = '') => `Select ${name}`,
     selectShown: 'Select all that are shown. With Shift, a click on a task selects a range',
     selectMatching: 'Select all that match',
-    onlyFirst: (count = '') => `More tasks match. Only the first ${count} were selected.`,
+    allSelected: 'All that match are selected',
     selection: 'Selected tasks',
     selected: (count = '') => `${count} selected`,
   },
@@ -253,6 +251,7 @@ export const english = {
     lastRun: 'Last run',
     none: 'None yet',
     due: 'Due since',
+    dueAt: 'Due at',
     runs: 'Runs',
     attention: (count = '') => count === '1' ? '1 run needs attention' : `${count} runs need attention`,
     backfill: (done = '', total = '') => `Backfill: ${done} of ${total}`,

@@ -17,6 +17,7 @@ const english = {
   retrying: 'Retrying',
   failed: 'Failing tasks',
   loss: 'This deletes its limits.',
+  taken: (name = '') => `The queue ${name} exists already. Edit it in the list.`,
 };
 
 /** @type {typeof english} */
@@ -35,6 +36,7 @@ const chinese = {
   retrying: '重试中',
   failed: '失败的任务',
   loss: '它的限制将会丢失。',
+  taken: name => `队列 ${name} 已经存在，请在列表中编辑它。`,
 };
 
 export const words = language === 'zh' ? chinese : english;

@@ -1,0 +1,242 @@
+using System.Net;
+using System.Text.Json;
+using Microsoft.Playwright;
+using XCron.Daemon.Tests.EndToEnd;
+using static Microsoft.Playwright.Assertions;
+
+namespace XCron.Daemon.Tests.WebConsole;
+
+/// <summary>An action happens once, to the tasks that were shown, and keeps what others did meanwhile.</summary>
+[Category("EndToEnd")]
+[Category("Slow")]
+internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.InternalServerError)
+{
+    private const string Tenant = """ "tags": {"tenant": "4"} """;
+
+    private ILocator Dialog => Tab.Page.Locator("dialog");
+
+    [Test]
+    public async Task All_that_match_a_tag_are_paused_with_one_call_and_a_resume_keeps_the_pause_of_another()
+    {
+        await CreateAsync("job", 70, "@yearly", Tenant);
+        await CreateAsync("order", 300, "+1d", Tenant);
+        await CreateAsync("other", 1, "@yearly", """ "tags": {"tenant": "42"} """);
+        await Server.PostAsync("/xcron/pauseTask", """{"name": "job/3", "note": "do not resume"}""");
+        var writes = 0;
+        Tab.Page.Request += (_, request) => writes += request.PostData?.Contains("dry_run") == false ? 1 : 0;
+
+        await SelectAllAsync("/tasks?tag=tenant:4");
+        await Tab.ClickAndConfirmAsync("Pause", "Pause 369 tasks?");
+        await Tab.SeesAsync("Paused 369 tasks");
+        Assert.That((await CountAsync("state=paused"), writes), Is.EqualTo((370, 1)));
+
+        await Server.PostAsync("/xcron/pauseTask", """{"name": "other/0"}""");
+        await SelectAllAsync("/tasks?q=tenant:4%20");
+        await Tab.ClickAsync("Resume");
+        await Expect(Dialog.GetByLabel("do not resume")).Not.ToBeCheckedAsync();
+        await Tab.ConfirmAsync("Resume 369 tasks?");
+        await Tab.SeesAsync("Resumed 369 tasks");
+        Assert.That(await NamesAsync("state=paused"), Is.EquivalentTo(["job/3", "other/0"]));
+    }
+
+    [Test]
+    public async Task More_tasks_than_fit_into_one_call_are_deleted_except_those_that_came_after_the_question()
+    {
+        foreach (var family in (string[])["a", "b", "c"])
+            await CreateAsync(family, 700, "+1d");
+        await CreateAsync("job", 1, "@yearly");
+
+        await SelectAllAsync("/tasks");
+        await Tab.ClickAsync("Delete");
+        await Dialog.WaitForAsync();
+        await CreateAsync("late", 1, "+1d");
+        await Tab.ConfirmAsync("Delete 2,101 tasks?");
+
+        await Tab.SeesAsync("Deleted 2,101 tasks");
+        Assert.That(await NamesAsync(""), Is.EqualTo(["late/0"]));
+    }
+
+    [Test]
+    public async Task A_delete_names_its_tasks_and_a_new_search_ends_the_selection()
+    {
+        await CreateAsync("job", 4, "@yearly");
+        await Tab.GoToAsync("/tasks");
+        await Tab.Page.Locator("#tasks thead input").CheckAsync();
+
+        await Tab.ClickAsync("Delete");
+        await Expect(Dialog.Locator("li")).ToHaveCountAsync(4);
+        await Tab.Page.Keyboard.PressAsync("Escape");
+        await Tab.Page.Locator("#search").FillAsync("job/1");
+
+        await Expect(Tab.Page.Locator(".selection")).ToHaveCountAsync(0);
+    }
+
+    [TestCase("/")]
+    [TestCase("/failures")]
+    public async Task A_double_click_on_Retry_all_asks_once_and_sends_only_the_runs_that_it_has_counted(string page)
+    {
+        const string Once = """ "retry": {"max_attempts": 1} """;
+        await CreateAsync("order", 14, "+1s", Once);
+        await WaitForFailuresAsync(14);
+        await Tab.GoToAsync(page);
+        await SlowDownAsync("changeTasks");
+
+        await Tab.Button("Retry all").DblClickAsync();
+        await Dialog.WaitForAsync();
+        await CreateAsync("order", 18, "+1s", Once, first: 14);
+        await WaitForFailuresAsync(32);
+        await Expect(Dialog).ToHaveCountAsync(1);
+        await Tab.ConfirmAsync("Retry 14 runs?");
+
+        await Tab.SeesAsync("Retrying 14");
+        await Receiver.WaitForAsync(32 + 14);
+        await WaitForFailuresAsync(32);
+        Assert.That(Receiver.Callbacks, Has.Count.EqualTo(32 + 14));
+    }
+
+    [Test]
+    public async Task A_double_click_on_Pause_does_not_press_Resume()
+    {
+        await CreateAsync("job", 1, "@yearly");
+        await Tab.GoToAsync("/tasks/job/0");
+
+        await Tab.ClickAsync("Pause");
+        await Expect(Tab.Button("Resume")).ToBeEnabledAsync();
+        await Tab.Button("Resume").DispatchEventAsync("click", new { detail = 2 });
+        await Tab.ClickAsync("Edit");
+
+        Assert.That(await CountAsync("state=paused"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_form_creates_one_task_despite_a_double_click_and_a_lost_response()
+    {
+        Tab.ExpectedError = "ERR_FAILED";
+        var calls = 0;
+        await Tab.GoToAsync("/new");
+        await Tab.Page.Locator("#url").FillAsync($"{Receiver.Url}/settle");
+        await Tab.Page.RouteAsync("**/xcron/createTask", async route =>
+        {
+            var response = await route.FetchAsync();
+            await (Interlocked.Increment(ref calls) == 1
+                ? route.AbortAsync()
+                : route.FulfillAsync(new() { Response = response }));
+        });
+
+        await Tab.Button("Create task").DblClickAsync();
+        await Tab.SeesAsync("The node did not respond");
+        await Tab.ClickAsync("Create task");
+        await Tab.Page.Locator("#summary").WaitForAsync();
+
+        Assert.That(await NamesAsync(""), Has.Length.EqualTo(1).And.All.StartWith("settle-"));
+        Assert.That(calls, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_form_that_was_left_open_keeps_a_secret_that_has_changed_since()
+    {
+        Tab.ExpectedError = "409";
+        await CreateAsync("job", 1, "@yearly");
+        await SetKeyAsync("old");
+        await Tab.GoToAsync("/tasks/job/0");
+        await Tab.ClickAsync("Edit");
+        await Tab.Page.Locator("#headers").FillAsync("X-Key: old\nX-Shop: 7");
+        await SetKeyAsync("new");
+
+        await Tab.ClickAsync("Save");
+        await Tab.SeesAsync("The task has changed since you opened it: Headers");
+        await Tab.ClickAsync("Save");
+        await Tab.Page.Locator("#summary").WaitForAsync();
+
+        var headers = (await DataAsync("queryTask?name=job/0")).GetProperty("callback").GetProperty("headers");
+        Assert.That(headers.ToString(), Is.EqualTo("""{"X-Key":"new","X-Shop":"7"}"""));
+
+        Task SetKeyAsync(string key) => Server.PostAsync(
+            "/xcron/updateTask", $$"""{"name": "job/0", "callback": {"headers": {"X-Key": "{{key}}"} } }""");
+    }
+
+    [Test]
+    public async Task A_new_queue_does_not_replace_one_that_exists_and_typed_work_is_left_only_after_a_question()
+    {
+        await Server.PostAsync("/xcron/setQueue", """{"name": "bank", "max_concurrent": 2}""");
+        await Tab.GoToAsync("/tasks");
+        await Tab.ClickAsync("Queues");
+        await Tab.ClickAsync("New queue");
+        await Tab.Page.Locator("#queue_name").FillAsync("bank");
+
+        await Tab.ClickAsync("Save");
+        await Tab.SeesAsync("exists already");
+        await Tab.Page.EvaluateAsync("history.back()");
+        await Dialog.GetByText("Cancel").ClickAsync();
+        await Tab.Page.WaitForURLAsync("**/queues");
+        await Expect(Tab.Page.Locator("#queue_name")).ToHaveValueAsync("bank");
+        await Tab.Page.Locator("#main").FocusAsync();
+        await Tab.Page.Keyboard.PressAsync("n");
+        await Tab.ConfirmAsync("Leave without saving?");
+        await Tab.Page.WaitForURLAsync("**/new");
+
+        Assert.That((await DataAsync("listQueues")).ToString(), Does.Contain("\"max_concurrent\":2"));
+    }
+
+    [Test]
+    public async Task A_paused_order_shows_its_time_and_its_form_has_it_without_the_jitter()
+    {
+        await CreateAsync("order", 1, "2040-05-06T08:00:00+08:00", """ "jitter": "1h", "paused": true """);
+
+        await Tab.GoToAsync("/tasks/order/0");
+        await Expect(Tab.Page.Locator("#summary")).ToContainTextAsync("6 May 2040, 08:00");
+        await Tab.ClickAsync("Edit");
+
+        await Expect(Tab.Page.Locator("#when")).ToHaveValueAsync("2040-05-06T08:00");
+    }
+
+    [Test]
+    public async Task The_page_Runs_leads_to_the_retrying_runs_that_it_does_not_list()
+    {
+        await CreateAsync("order", 30, "+1s", """ "retry": {"min_backoff": 600, "max_backoff": 600} """);
+        await Receiver.WaitForAsync(30);
+        await Tab.GoToAsync("/runs");
+
+        await Tab.Page.Locator("#cut").GetByText("retrying").ClickAsync();
+
+        await Expect(Tab.Page.Locator("#all-runs tbody tr")).ToHaveCountAsync(30);
+        await Expect(Tab.Page.GetByLabel("Status", new() { Exact = true })).ToHaveValueAsync("retrying");
+    }
+
+    private async Task SelectAllAsync(string page)
+    {
+        await Tab.GoToAsync(page);
+        await Tab.Page.Locator("#tasks thead input").CheckAsync();
+        await Tab.ClickAsync("Select all that match");
+    }
+
+    private async Task SlowDownAsync(string call) => await Tab.Page.RouteAsync($"**/xcron/{call}", async route =>
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(300), TimeProvider.System);
+        await route.ContinueAsync();
+    });
+
+    private async Task CreateAsync(string family, int count, string format, string options = "", int first = 0)
+    {
+        var more = options.Length == 0 ? "" : $", {options}";
+        var tasks = Enumerable.Range(first, count).Select(number => $$"""
+            {"name": "{{family}}/{{number}}", "format": "{{format}}", "callback": {"url": "{{Receiver.Url}}"}{{more}} }
+            """);
+        var answer = await Server.PostAsync("/xcron/createTasks", $$"""{"tasks": [{{string.Join(',', tasks)}}]}""");
+        Assert.That(answer.ToString(), Does.Not.Contain("message"));
+    }
+
+    private Task WaitForFailuresAsync(int count) =>
+        Eventually.HoldsAsync(async () => await CountAsync("state=failed") == count, () => $"not {count} failures");
+
+    private async Task<JsonElement> DataAsync(string call) =>
+        (await Server.GetAsync($"/xcron/{call}")).GetProperty("data");
+
+    private async Task<string[]> NamesAsync(string filter) =>
+    [
+        .. from task in (await DataAsync($"listTasks?limit=1000&{filter}")).GetProperty("tasks").EnumerateArray()
+           select task.GetProperty("name").ToString(),
+    ];
+
+    private async Task<int> CountAsync(string filter) => (await NamesAsync(filter)).Length;
+}
