@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Playwright;
+using XCron.Daemon.Tests.EndToEnd;
 using static Microsoft.Playwright.Assertions;
 
 namespace XCron.Daemon.Tests.WebConsole;
@@ -55,6 +56,26 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
         await SearchAsync("order/1001");
 
         await Expect(Tab.Page.Locator("#history")).ToContainTextAsync("paid in time");
+    }
+
+    [Test]
+    public async Task Back_returns_to_the_place_in_the_manual_and_the_language_button_translates_the_page()
+    {
+        await Tab.GoToAsync("/manual/docs/guides/calls.md");
+        await Tab.Page.Locator("#updatetask").WaitForAsync();
+        await Tab.Page.EvaluateAsync("scrollTo(0, 1500)");
+        await HoldsAsync("history.state?.top === 1500");
+
+        await Tab.Page.Locator("#manual-menu a[href$='console.md']").DispatchEventAsync("click");
+        await Expect(Heading).ToHaveTextAsync("The console");
+        await Tab.Page.EvaluateAsync("history.back()");
+        await HoldsAsync("document.getElementById('updatetask') !== null && scrollY === 1500");
+
+        await Tab.ClickAsync("中文");
+        await Expect(Tab.Page).ToHaveURLAsync("/manual/docs/zh/guides/calls.md");
+
+        Task HoldsAsync(string script) =>
+            Eventually.HoldsAsync(() => Tab.Page.EvaluateAsync<bool>(script), () => script);
     }
 
     [Test]

@@ -77,7 +77,15 @@ function search() {
 const drawSearch = () => h('button', { class: 'find', onclick: search, 'aria-keyshortcuts': 'Control+K Meta+K' },
   words.search, h('kbd', { class: 'wide-only', 'aria-hidden': 'true' }, SearchKey));
 
-function drawNavigation() {
+/** @param {import('./core/router.js').Page} page */
+async function translate(page) {
+  const address = await page.translation?.();
+  if (address) history.replaceState(null, '', prefix + address);
+  switchLanguage();
+}
+
+/** @param {import('./core/router.js').Page} page */
+function drawNavigation(page) {
   const inMenu = Others.find(name => name === currentLink());
   const showsTimes = isSignedIn && currentLink() !== 'manual';
   return h('nav', { 'aria-label': text.pages },
@@ -87,7 +95,7 @@ function drawNavigation() {
     h('span', { class: 'end' },
       isSignedIn && drawSearch(),
       may.names && h('code', { class: 'quiet', title: text.limited(may.names) }, `${may.names}…`),
-      h('button', { class: 'plain', lang: otherLanguage, onclick: switchLanguage }, text.otherLanguage),
+      h('button', { class: 'plain', lang: otherLanguage, onclick: () => translate(page) }, text.otherLanguage),
       person.name && h('span', { class: 'quiet wide-only' }, person.name),
       key.get() && h('button', { class: 'plain', onclick: signOut }, text.signOut),
       may.write && h('a', {
@@ -101,7 +109,7 @@ function drawFrame(page) {
   showInZone(page.zone?.());
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
-    drawNavigation(),
+    drawNavigation(page),
     h('main', { id: 'main', tabindex: -1, class: connection.isGone && 'old' }, page.draw()),
     !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
     Boolean(page.waits) && h('p', { key: 'waiting', class: 'slow-answer' }, text.loading),

@@ -12,6 +12,7 @@ import { ownPath, prefix } from './paths.js';
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
  * @property {() => string | undefined} [zone] The zone of its times, if it is about one periodic task.
  * @property {() => boolean} [hasDraft] Whether leaving it would drop what somebody has typed.
+ * @property {() => Promise<string>} [translation] Its address in the other language, if it has another there.
  * @property {boolean} [isPolled] It shows things that change without an event.
  * @property {boolean} [isLoaded] Set after its first refresh.
  * @property {number} [waits] For how many answers it waits.
@@ -65,6 +66,7 @@ export async function start(all, drawFrame) {
   frame = drawFrame;
   addEventListener('popstate', async () => await mayLeave() ? open() : history.pushState(null, '', pageAddress));
   addEventListener('beforeunload', event => page?.hasDraft?.() && event.preventDefault());
+  addEventListener('scrollend', () => page?.isLoaded && history.replaceState({ top: scrollY }, ''));
   document.addEventListener('click', followLink);
   await open();
   // Load the other pages too, in case the node goes away.
@@ -126,12 +128,21 @@ function refresher(own) {
       askedAt = performance.now();
       const pause = new Promise(resolve => setTimeout(resolve, ShortestPause));
       await page.refresh();
+      if (!own.isLoaded && own === page) returnToPlace();
       own.isLoaded = true;
       redraw();
       await pause;
     }
     isBusy = false;
   };
+}
+
+/** After Back, the browser scrolls too early: the page is empty until its data has come. */
+function returnToPlace() {
+  const top = history.state?.top;
+  if (!top) return;
+  draw();
+  scrollTo(0, top);
 }
 
 function draw() {

@@ -58,7 +58,9 @@ export function open(name) {
   /** @type {import('../parts/manual-search.js').Section[] | undefined} Read when somebody searches. */
   let sections;
   let query = '';
-  let hasScrolled = false;
+
+  // After Back, the router returns to where the reader was.
+  let hasScrolled = Boolean(history.state?.top);
 
   const scrollToSection = () => document.getElementById(decodeURIComponent(location.hash.slice(1)))?.scrollIntoView();
 
@@ -101,6 +103,10 @@ export function open(name) {
 
   return {
     title: () => text.manual.title,
+    async translation() {
+      const other = path.replace(/^\/docs\/(zh\/)?/, language === 'zh' ? '/docs/' : '/docs/zh/');
+      return await read(other).catch(() => '') && `/manual${other}`;
+    },
     async refresh() {
       if (content) return;
       const loaded = await Promise.all([read(path), readMenu(folder)]).catch(() => null);
@@ -108,7 +114,7 @@ export function open(name) {
     },
     draw() {
       if (content && !hasScrolled) setTimeout(scrollToSection);
-      hasScrolled = Boolean(content);
+      hasScrolled ||= Boolean(content);
       const isSearching = Boolean(query.trim() && sections);
       return content && h('div', { id: 'manual' },
         h('input', {
