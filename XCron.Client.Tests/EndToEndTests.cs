@@ -393,7 +393,7 @@ internal sealed class EndToEndTests
     private async Task<string> QueryAsync(string name)
     {
         var task = (await _server.GetAsync($"/xcron/queryTask?name={name}")).GetProperty("data");
-        string[] own = ["task_id", "create_time", "next_run_time"];
+        string[] own = ["task_id", "create_time", "next_run_time", "due_time", "revision"];
         return string.Join(',', task.EnumerateObject().Where(field => !own.Contains(field.Name)));
     }
 

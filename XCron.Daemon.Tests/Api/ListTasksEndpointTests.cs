@@ -43,14 +43,17 @@ internal sealed class ListTasksEndpointTests
     }
 
     [Test]
-    public async Task A_task_is_listed_as_it_is_queried()
+    public async Task A_task_is_listed_as_it_is_queried_but_without_its_revision()
     {
         await CreateAsync(7, ""","name":"settle","tags":{"a":"1"}""");
 
         var listed = await _host.GetAsync(Path);
         var queried = await _host.GetAsync("/xcron/queryTask?task_id=7");
 
-        Assert.That(listed.Data.GetProperty("tasks")[0].GetRawText(), Is.EqualTo(queried.Data.GetRawText()));
+        var revision = $"\"revision\":\"{queried.Data.GetProperty("revision")}\",";
+        Assert.That(
+            listed.Data.GetProperty("tasks")[0].GetRawText(),
+            Is.EqualTo(queried.Data.GetRawText().Replace(revision, "")));
     }
 
     [Test]

@@ -38,7 +38,8 @@ internal sealed class QueryTaskEndpointTests
         Assert.That(answer.Data.GetRawText(), Is.EqualTo("""
             {"task_id":"1001","create_time":"1800000000.250","type":1,"format":"0 1 * * *",
             "description":"At 01:00, every day.","state":"scheduled",
-            "run_count":0,"fail_count":0,"next_run_time":"1800032400","callback":{"url":"http://a.test/x",
+            "run_count":0,"fail_count":0,"next_run_time":"1800032400","revision":"r2ebd4f68e9072",
+            "callback":{"url":"http://a.test/x",
             "method":"PATCH","body":{"z":1.50, "a":"é"},"headers":{"X-One":"1","X-Two":"\"2\""},"timeout":2.5},
             "name":"settle","timezone":"Asia/Shanghai","misfire":"skip","overlap":"queue","retry":{"max_attempts":3,
             "min_backoff":0.5,"max_backoff":300},"tags":{"a":"1","b":"2"},"last_run":null,
@@ -58,7 +59,8 @@ internal sealed class QueryTaskEndpointTests
         Assert.That(answer.Data.GetRawText(), Is.EqualTo("""
             {"task_id":"1002","create_time":"1800000000.250","type":2,"format":"+30m",
             "description":"Once, at 2027-01-15 08:30:00 UTC.","state":"scheduled",
-            "run_count":0,"fail_count":0,"next_run_time":"1800001800.250","callback":{"url":"http://a.test/x",
+            "run_count":0,"fail_count":0,"next_run_time":"1800001800.250","due_time":"1800001800.250",
+            "revision":"r8f46ee40f74a4","callback":{"url":"http://a.test/x",
             "method":"POST","body":{},"timeout":30},"retry":{"for":86400},
             "last_run":null,"recent":[],"owner":"10.0.0.1:8899"}
             """.ReplaceLineEndings("")));

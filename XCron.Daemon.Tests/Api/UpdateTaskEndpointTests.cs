@@ -342,7 +342,7 @@ internal sealed class UpdateTaskEndpointTests
     [TestCase("""{"task_id":"1001","retry":{"max_backoff":0.5}}""", 1000, "less than retry.min_backoff")]
     [TestCase("""{"task_id":"1001","paused":true}""", 1000, "pauseTask or resumeTask")]
     [TestCase("""{"task_id":"1001","paused":"yes"}""", 1000, "pauseTask or resumeTask")]
-    [TestCase("""{"task_id":"1001","zzzzzzzzzz":1}""", 1000, "tags, dry_run, rewind, task_id")]
+    [TestCase("""{"task_id":"1001","zzzzzzzzzz":1}""", 1000, "tags, dry_run, rewind, if_revision, task_id")]
     [TestCase("""{"task_id":"1001","end_at":"1700000000"}""", 1000, "has passed")]
     [TestCase("""{"task_id":"1001","end_at":"1800000100"}""", 1010, "between now and end_at")]
     [TestCase("""{"task_id":"1001","dead_line":1}""", 1000, "did you mean \"deadline\"?")]

@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
 
@@ -12,15 +13,17 @@ internal sealed class InOrderCommandTests : CommandFixture
     [Test]
     public async Task A_retry_fails_while_the_step_before_is_running()
     {
-        Receiver.KeepsOpen = static _ => true;
-        await ImportChainAsync("bank");
-        await Pipe.RunAsync("resume", "bank/night");
-        await Receiver.WaitForAsync(1);
+        Receiver.KeepsOpen = static callback => callback.Path == "/slow/night";
+        await ImportChainAsync("slow");
+        await Pipe.RunAsync("resume", "slow/night");
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(Receiver.Callbacks.Any(Receiver.KeepsOpen)), static () => "no callback");
 
-        var retried = await Pipe.RunAsync("retry", "bank/check");
+        var retried = await Pipe.RunAsync("retry", "slow/check");
+        await Pipe.RunAsync("delete", "--prefix", "slow/", "--yes");
 
         Assert.That((retried.Exit, retried.Output), Is.EqualTo((1, "")), retried.Errors);
-        Assert.That(retried.Errors, Does.Contain("bank/night"));
+        Assert.That(retried.Errors, Does.Contain("slow/check waits for another task"));
     }
 
     [Test]

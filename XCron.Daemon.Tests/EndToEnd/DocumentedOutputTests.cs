@@ -82,6 +82,7 @@ internal sealed partial class DocumentedOutputTests : DaemonFixture
 
     [GeneratedRegex("""
         [0-9a-f]{8}-[0-9a-f-]{27}           # a UUID
+        | "r[0-9a-f]{8,}"                   # a revision
         | \d{10,} ([.-]\d+)?                # an id, or Unix seconds
         | \d{4}-\d\d-\d\d | \d\d:\d\d:\d\d
         | (in\ )? \b[\d.]+m?s\b             # how long something takes

@@ -322,7 +322,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         await page.SeesAsync("No tasks yet");
         await Expect(page.Button("New task")).ToHaveCountAsync(0);
         await page.GoToAsync("/new");
-        await page.SeesAsync("This key can only read.");
+        await page.SeesAsync("needs the role write");
     }
 
     [Test]

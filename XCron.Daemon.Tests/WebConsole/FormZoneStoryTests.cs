@@ -115,7 +115,7 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
         var request = await Tab.Page.RunAndWaitForRequestAsync(() => Tab.ClickAsync("Save"), "**/updateTask");
 
         var fields = JsonElement.Parse(request.PostData!).EnumerateObject().Select(static field => field.Name);
-        Assert.That(fields, Is.EquivalentTo(["task_id", "title"]));
+        Assert.That(fields, Is.EquivalentTo(["task_id", "if_revision", "title"]));
     }
 
     [Test]

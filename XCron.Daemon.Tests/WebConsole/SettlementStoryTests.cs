@@ -176,8 +176,8 @@ internal sealed class SettlementStoryTests
 
         await _page.Page.GetByLabel("Load days from files").SetInputFilesAsync(FileOf("more.txt", "2097-10-04"));
         await _page.ClickAsync("Save");
-        await Expect(_page.Page.Locator("dialog")).ToContainTextAsync("salaryMoves Fri 4 Oct");
-        await Expect(_page.Page.Locator("dialog")).ToContainTextAsync("→ Sat 5 Oct");
+        await Expect(_page.Page.Locator("dialog")).ToContainTextAsync("salaryMoves Fri, 4 Oct 2097");
+        await Expect(_page.Page.Locator("dialog")).ToContainTextAsync("→ Sat, 5 Oct 2097");
         Assert.That(await _page.FindBarriersAsync(), Is.Empty);
         await _page.ConfirmAsync("This changes the runs of 1 task.");
         await Expect(_page.Button("Discard")).ToHaveCountAsync(0);
@@ -238,6 +238,7 @@ internal sealed class SettlementStoryTests
         task.Remove("task_id");
         task.Remove("create_time");
         task.Remove("pause_time");
+        task.Remove("revision");
         return task.ToJsonString();
     }
 }

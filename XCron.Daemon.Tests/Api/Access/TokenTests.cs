@@ -57,7 +57,8 @@ internal sealed class TokenTests : IDisposable
             _keys.Replace([KeyOf(role.Name(), "key", names)], signIn);
 
             // A call that is allowed fails for its unknown parameter, and so does nothing.
-            var isAllowed = role >= call.Role && (prefix is null || call.ServesPrefix);
+            var leastRole = call.Path == "/xcron/apply" ? ApiRole.Read : call.Role;
+            var isAllowed = role >= leastRole && (prefix is null || call.ServesPrefix);
             foreach (var credential in (string[])["key", _issuer.Token()])
             {
                 var answer = await AskAsync(credential, call.Method, $"{call.Path}?unknown=1", "[");
@@ -77,6 +78,8 @@ internal sealed class TokenTests : IDisposable
     [TestCase("changeTasks", """{"action":"pause","type":1}""", true)]
     [TestCase("changeTasks", """{"action":"resume","type":1}""", true)]
     [TestCase("changeTasks", """{"action":"Delete","type":1}""", false)]
+    [TestCase("apply", """{"set":"pay","tasks":[],"dry_run":true}""", true)]
+    [TestCase("apply", """{"set":"pay","tasks":[]}""", false)]
     [TestCase("runFailed", """{"error":"HTTP","same_id":true}""", true)]
     [TestCase("runFailed", """{"error":"HTTP"}""", false)]
     [TestCase("dismissRun", """{"name":"pay","scheduled_time":1700000000,"followers":"dismiss"}""", true)]

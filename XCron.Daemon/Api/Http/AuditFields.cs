@@ -49,9 +49,10 @@ internal sealed class AuditFields
             ("changes", Change)),
         [typeof(ChangeTasksResponse)] = new(
             "dry_run changed unchanged refused runs_now runs task_ids",
+            ("pauses", new("paused_by pause_user pause_note paused_until count task_ids")),
             ("left_out", new("reason count")), ("tasks", Match), ("errors", Match)),
         [typeof(ApplyResponse)] = new(
-            "dry_run unchanged plan",
+            "dry_run unchanged plan headers_ignored",
             ("changes", Change), ("errors", new("kind index name field code reason duplicate_of"))),
         [typeof(BackfillResponse)] = new(
             "task_id dry_run existing plan times", ("steps", new("task_id name runs")), ("backfill", Backfill)),
