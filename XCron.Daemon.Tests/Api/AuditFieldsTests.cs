@@ -8,11 +8,15 @@ namespace XCron.Daemon.Tests.Api;
 
 internal sealed class AuditFieldsTests
 {
-    /// <summary>They can quote a request or a service. People parse the log, so it keeps all other fields.</summary>
+    /// <summary>
+    /// They can quote a request or a service, or are tokens of any length. People parse the log, so it keeps all other
+    /// fields.
+    /// </summary>
     private static readonly string[] LeftOut =
     [
         "warnings", "message", "parts", "error", "error_text", "answer", "work_detail", "filter",
-        "ApplyChange.before", "ApplyChange.after",
+        "ApplyChange.before", "ApplyChange.after", "effects", "ChangeResponse.plan", "ChangeTasksResponse.plan",
+        "DismissResponse.plan", "EndedPause.plan", "RunFailedResponse.plan",
     ];
 
     private static IEnumerable<ApiCall> Audited =>

@@ -154,7 +154,7 @@ internal sealed class ChangeTasksTests
     }
 
     [Test]
-    public async Task A_chain_that_is_longer_than_a_call_is_deleted_in_the_order_of_the_list([Values] bool isListed)
+    public async Task A_long_chain_is_deleted_in_several_calls_in_the_order_of_the_list([Values] bool isListed)
     {
         const int Length = 1100;
         var host = new ApiHost(state: ApiHost.NewState());
@@ -168,7 +168,8 @@ internal sealed class ChangeTasksTests
             deleted += CountsOf((await host.PostAsync("/xcron/changeTasks", body)).Data).Changed;
 
         Assert.That(deleted, Is.EqualTo(Length));
-        Assert.That((await host.PostAsync("/xcron/changeTasks", DeleteOf(ids))).Message, Does.Contain("too many"));
+        var tooMany = DeleteOf([.. Enumerable.Repeat("1", 100_001)]);
+        Assert.That((await host.PostAsync("/xcron/changeTasks", tooMany)).Message, Does.Contain("too many"));
     }
 
     [Test]

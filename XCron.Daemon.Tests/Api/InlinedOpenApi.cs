@@ -12,7 +12,8 @@ internal static class InlinedOpenApi
     private static readonly string[] Shared =
     [
         "ActionFilter", "ApplyRefusal", "Backfill", "ChangeTasksRefusal", "Finding", "Member", "MessageParts",
-        "NextStep", "PastRun", "PreviewRefusal", "Queue", "Refusal", "Run", "Task", "TaskTime", "UpcomingRow",
+        "NextStep", "PastRun", "PlanPreview", "PreviewRefusal", "Queue", "Refusal", "Run", "Task", "TaskTime",
+        "UpcomingRow",
     ];
 
     public static JsonElement Of(JsonElement document)

@@ -78,7 +78,7 @@ internal sealed class OpenApiTests
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by pause_time family match until note",
+                + "paused_by pause_time family match until note plan run_ids all_tasks all_pauses",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
@@ -88,7 +88,7 @@ internal sealed class OpenApiTests
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
-        ("runTask", "post", "task_id name scheduled_time again extra body text note",
+        ("runTask", "post", "task_id name scheduled_time again repeat extra body text dry_run plan note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "listRuns",
@@ -113,14 +113,15 @@ internal sealed class OpenApiTests
         (
             "runFailed",
             "post",
-            "since until ended_since url_prefix queue error run_ids set family match same_id note",
+            "since until ended_since url_prefix queue error run_ids set family match same_id unless_settled "
+                + "dry_run plan note",
             [1040, 1041, 1050, 1051, 1052]),
         ("backfill", "post", "task_id name since until again dry_run plan cancel note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("dismissRun", "post", "task_id name scheduled_time until skip followers dry_run note",
+        ("dismissRun", "post", "task_id name scheduled_time until skip followers dry_run plan note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message worker log retry", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("retryRun", "post", "run_id attempt task_id name scheduled_time all unless_settled dry_run note",
+        ("retryRun", "post", "run_id attempt task_id name scheduled_time all unless_settled dry_run plan note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("setQueue", "post", "name! max_concurrent max_per_second paused note", [1040, 1041, 1050, 1051, 1052]),

@@ -102,7 +102,7 @@ internal sealed class RunFailedEndpointTests
         var answer = await _host.PostAsync(Call, $$"""{"run_ids":{{ids}}}""");
 
         Assert.That(answer.Code, Is.EqualTo(1000));
-        Assert.That(answer.Text, Does.Contain("must be an array with at least one run_id"));
+        Assert.That(answer.Text, Does.Contain("must be an array of 1 to 100000 run ids"));
     }
 
     [TestCase(RejectReason.DiskFull, 1052, "disk_full")]

@@ -6,9 +6,10 @@ namespace XCron.Daemon.Tests.Api;
 /// </summary>
 internal static class UnusedFields
 {
-    private static readonly string[] OfRetry =
-        ["scheduled_time", "repair", "owed", "settled", "forgotten", "dismissed", "started", "remaining", "left_out"];
+    private static readonly string[] OnlyOfRetry =
+        ["repair", "owed", "settled", "forgotten", "dismissed", "started", "remaining", "left_out"];
 
+    private static readonly string[] OfRetry = [.. OnlyOfRetry, "scheduled_time", "plan", "preview"];
     private static readonly string[] OfResume = ["missed", "runs_now"];
     private static readonly string[] OfDryRun = ["dry_run", "changes"];
     private static readonly string[] OfListedRuns = ["repair", "caution", "outstanding_since", "cause"];
@@ -27,7 +28,7 @@ internal static class UnusedFields
         "updateTask" or "deleteTask" => [.. OfRetry, .. OfResume, "existing", "changes.effect"],
         "pauseTask" => [.. OfRetry, .. OfResume, .. OfDryRun, "existing"],
         "resumeTask" => [.. OfRetry, .. OfDryRun, "existing"],
-        "runTask" => [.. OfRetry, .. OfResume, .. OfDryRun],
+        "runTask" => [.. OnlyOfRetry, .. OfResume, .. OfDryRun],
         "retryRun" => [.. OfResume, .. OfDryRun],
         "cancelRun" => [.. OfRetry, .. OfResume, .. OfDryRun, "warnings"],
         "queryTask" => OfTask,

@@ -5,7 +5,7 @@ namespace XCron.Daemon.Tests.Jobs;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class EndedPausesTests : IDisposable
 {
-    private const string Plan = """{"action": "resume", "name_prefix": "shop/", "dry_run": true, "list_ids": true}""";
+    private const string Plan = """{"action": "resume", "name_prefix": "shop/", "dry_run": true}""";
 
     private readonly JobWorld _world = new();
 
@@ -20,14 +20,37 @@ internal sealed class EndedPausesTests : IDisposable
         await _world.DoAsync("changeTasks", """{"action": "pause", "name_prefix": "shop/", "note": "unpaid"}""");
 
         var plan = await _world.DoAsync("changeTasks", Plan);
-        var first = plan.GetProperty("pauses")[0].GetProperty("task_ids");
-        var done = await _world.DoAsync("changeTasks", $$"""{"action": "resume", "task_ids": {{first}} }""");
+        var first = plan.GetProperty("pauses")[0].GetProperty("plan");
+        var done = await _world.DoAsync("changeTasks", $$"""{"action": "resume", "plan": "{{first}}"}""");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(PausesOf(plan), Is.EqualTo(["2 unpaid", "1 do not resume"]));
         Assert.That(plan.GetProperty("warnings").ToString(), Does.Contain("do not resume"));
         Assert.That(done.ToString(), Does.Not.Contain("warnings"));
         Assert.That(PausesOf(await _world.DoAsync("changeTasks", Plan)), Is.EqualTo(["1 do not resume"]));
+    }
+
+    [Test]
+    public async Task A_filter_ends_no_pause_until_the_caller_has_chosen([Values] bool choosesAll)
+    {
+        foreach (var name in (string[])["shop/a", "shop/b", "shop/c"])
+            await _world.CreateAsync(name, "@yearly");
+        await _world.DoAsync("pauseTask", """{"name": "shop/b", "note": "do not resume"}""");
+        await _world.PassAsync(1);
+        await _world.DoAsync("changeTasks", """{"action": "pause", "name_prefix": "shop/"}""");
+        var plan = await _world.DoAsync("changeTasks", Plan);
+        var choice = choosesAll
+            ? "\"all_pauses\": true"
+            : $"\"pause_time\": \"{plan.GetProperty("pauses")[0].GetProperty("pause_time")}\"";
+
+        var refused = await _world.PostAsync("changeTasks", """{"action": "resume", "name_prefix": "shop/"}""");
+        var pausedThen = _world.Tasks.Counters.Paused;
+        await _world.DoAsync("changeTasks", $$"""{"action": "resume", "name_prefix": "shop/", {{choice}} }""");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((refused.Reason, pausedThen), Is.EqualTo(("different_pauses", 3)));
+        Assert.That(plan.GetProperty("preview").GetProperty("confirm")[0].GetString(), Is.EqualTo("different_pauses"));
+        Assert.That(_world.Tasks.Counters.Paused, Is.EqualTo(choosesAll ? 0 : 1));
     }
 
     [Test]

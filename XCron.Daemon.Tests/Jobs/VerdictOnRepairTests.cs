@@ -241,7 +241,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
         var done = await _world.OnJobAsync("dismissRun", TimeOfFirstCall());
 
         Assert.That(update.Message, Does.Contain("delete the task and create it again").And.Not.Contains("runTask"));
-        Assert.That($"{plan}", Is.EqualTo($"{done}").And.Not.Contains("warnings"));
+        Assert.That($"{plan}", Does.StartWith($"{$"{done}"[..^1]},\"plan\":").And.Not.Contains("warnings"));
     }
 
     private static string WarningsOf(JsonElement data) =>

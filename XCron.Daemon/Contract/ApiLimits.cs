@@ -16,8 +16,11 @@ internal static class ApiLimits
     /// <summary>What a log entry needs beside its command, for the author.</summary>
     public const int MaxAuthorBytes = 2048;
 
-    /// <summary>In task_ids of changeTasks.</summary>
-    public const int MaxTaskIds = 1000;
+    /// <summary>In task_ids and in run_ids of changeTasks.</summary>
+    public const int MaxTaskIds = 100_000;
+
+    /// <summary>How many tasks a response of changeTasks names.</summary>
+    public const int MaxShownTasks = 20;
 
     /// <summary>In one apply.</summary>
     public const int MaxApplyTasks = 2000;

@@ -23,6 +23,7 @@ internal static class ApiReason
     public const string TimeSettled = "time_settled";
     public const string EarlierTimeOpen = "earlier_time_open";
     public const string SkipRequired = "skip_required";
+    public const string DifferentPauses = "different_pauses";
     public const string ExtraRequired = "extra_required";
     public const string RenameUnclear = "rename_unclear";
     public const string BodyForgotten = "body_forgotten";
@@ -58,7 +59,7 @@ internal static class ApiReason
         [
             "conflict", NameTaken, IdTaken, UpgradePending, HasFollowers, RunInProgress, RunEnded, RunInDoubt,
             NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange, TimeSettled, EarlierTimeOpen, SkipRequired,
-            BodyForgotten, BackfillInProgress, ExtraRequired, RenameUnclear,
+            BodyForgotten, BackfillInProgress, ExtraRequired, RenameUnclear, DifferentPauses,
         ],
         [ApiCode.TooLarge] = ["too_large"],
         [ApiCode.NoLeader] = [OutcomeUnknown, NotWritten, PartlyWritten],
@@ -104,6 +105,7 @@ internal static class ApiReason
         SkipRequired => "the dismissal would keep a run from ever being sent; add skip if you want that",
         BodyForgotten => "the task can no longer send the body that this run had; call runTask with it",
         BackfillInProgress => "a backfill of this chain has not ended",
+        DifferentPauses => "a resume by a filter would end different pauses; choose one, or add all_pauses",
         ExtraRequired => "the one-time task has yet to run, so it would run twice; add extra if you want that",
         RenameUnclear => "an apply may rename a task, but several tasks look alike; add renamed_from",
         "too_large" => "the request or the task is too large",

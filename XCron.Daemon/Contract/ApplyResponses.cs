@@ -106,7 +106,7 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
     [Description("For retry and dismiss: how many runs that were.")]
     public long? Runs { get; init; }
 
-    [Description("For retry and dismiss: the runs that it has left out. The warnings say how to reach them.")]
+    [Description("What it has left out. The warnings say how to reach it.")]
     public IReadOnlyList<LeftOutRuns>? LeftOut { get; init; }
 
     [Description("The first 20 of the changed tasks.")]
@@ -117,6 +117,12 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
 
     [Description("With list_ids: all tasks that would change, to be sent as task_ids in this order.")]
     public IEnumerable<string>? TaskIds { get; init; }
+
+    [Description(PlanPreview.OfPlan)]
+    public string? Plan { get; init; }
+
+    [Description(PlanPreview.OfPreview)]
+    public PlanPreview? Preview { get; init; }
 }
 
 internal sealed record EndedPause
@@ -136,8 +142,11 @@ internal sealed record EndedPause
     [Description("How many of the tasks have this pause.")]
     public long Count { get; init; }
 
-    [Description("With list_ids: these tasks. Send them as task_ids to end only this pause.")]
-    public IEnumerable<string>? TaskIds { get; init; }
+    [Description("When they were paused, if one call has paused them all.")]
+    public Moment? PauseTime { get; init; }
+
+    [Description("In a dry run that finds several pauses: the plan that ends only this one. Send it without a filter.")]
+    public string? Plan { get; init; }
 }
 
 internal sealed record LeftOutRuns
@@ -153,7 +162,7 @@ internal sealed record LeftOutRuns
     [Description($"{Dismissed}, {Paused}, {Retrying}, {Backoff}, {Periodic}, {NotShown}, {NoRoom}, or a caution.")]
     public required string Reason { get; init; }
 
-    [Description("How many runs. With periodic: how many tasks.")]
+    [Description("How many runs. With periodic, and for a pause, a resume or a delete: how many tasks.")]
     public required long Count { get; init; }
 }
 

@@ -351,6 +351,12 @@ internal sealed record RunFailedResponse : ResponseWithWarnings
 
     [Description("The first ten runs that cannot be repeated.")]
     public required IEnumerable<RefusedRun> Errors { get; init; }
+
+    [Description(PlanPreview.OfPlan)]
+    public string? Plan { get; init; }
+
+    [Description(PlanPreview.OfPreview)]
+    public PlanPreview? Preview { get; init; }
 }
 
 internal sealed record RefusedRun
@@ -379,6 +385,12 @@ internal sealed record DismissResponse : ResponseWithWarnings
 
     [Description("With followers dismiss: the task and the later steps. dismissed is then their sum.")]
     public IReadOnlyList<DismissedStep>? Steps { get; init; }
+
+    [Description(PlanPreview.OfPlan)]
+    public string? Plan { get; init; }
+
+    [Description(PlanPreview.OfPreview)]
+    public PlanPreview? Preview { get; init; }
 }
 
 internal sealed record DismissedStep

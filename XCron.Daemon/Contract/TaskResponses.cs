@@ -87,7 +87,8 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("For resumeTask: the scheduled time of the run that starts at once.")]
     public Moment? RunsNow { get; init; }
 
-    [Description("For retryRun: the exact scheduled time. With all: the first one that had no room.")]
+    [Description("For retryRun, and the dry run of runTask: the exact scheduled time. With all: the first one that "
+        + "had no room.")]
     public Moment? ScheduledTime { get; init; }
 
     [Description("For retryRun: it is retry or make_up if it sends the time, otherwise wait or none.")]
@@ -114,6 +115,12 @@ internal sealed record ChangeResponse : ResponseWithChanges
 
     [Description("With all: how many runs it has not retried, because of their caution.")]
     public int? LeftOut { get; init; }
+
+    [Description(PlanPreview.OfPlan)]
+    public string? Plan { get; init; }
+
+    [Description(PlanPreview.OfPreview)]
+    public PlanPreview? Preview { get; init; }
 }
 
 /// <summary>The data of queryTask.</summary>

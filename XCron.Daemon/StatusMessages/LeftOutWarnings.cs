@@ -12,6 +12,11 @@ internal static class LeftOutWarnings
         "xcron 无法识别另外 {1} 个任务的 ID，已排除。要包含它们，请把筛选条件 family 换成 match（--match），值仍为 {2}。",
         InWords.Count(count, "task", "tasks"), count, family);
 
+    public static Wording OfUncountedTasks(long count) => new(
+        "Left alone: {0} that the plan did not count. To reach them, repeat the action.",
+        "计划之外的 {1} 个任务未作处理。如需处理，请再操作一次。",
+        InWords.Count(count, "task", "tasks"), count);
+
     public static Wording Of(string reason, long count)
     {
         var runs = InWords.Count(count, "run", "runs");
@@ -39,8 +44,8 @@ internal static class LeftOutWarnings
                 "已排除 {1} 个周期任务。要一并忽略它们的执行，请加上 until。",
                 InWords.Count(count, "periodic task", "periodic tasks"), count),
             LeftOutRuns.NotShown => new(
-                "Left out, because they have changed since the list was made: {0}. To reach them, make a new list.",
-                "已排除在列出之后发生变化的 {1} 次执行。请重新列出后再操作。",
+                "Left out, because they have failed or changed since the plan: {0}. To reach them, repeat the action.",
+                "已排除在计划之后失败或发生变化的 {1} 次执行。如需处理，请再操作一次。",
                 runs, count),
             LeftOutRuns.NoRoom => new(
                 "Left out, because their tasks have no room for more open runs: {0}. Try again when some have ended.",

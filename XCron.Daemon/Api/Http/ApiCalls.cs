@@ -151,7 +151,8 @@ internal static class ApiCalls
         new("/xcron/retryRun", ApiRole.Operate, "Retries a run or sends a missed one, with its own run id.")
         {
             Binding = Pipeline.Post(
-                RetryRunOperation.Fields, static scope => new RetryRunOperation(scope.State, scope.Budget)),
+                RetryRunOperation.Fields,
+                static scope => new RetryRunOperation(scope.State, scope.Settings, scope.Budget)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,
@@ -182,7 +183,8 @@ internal static class ApiCalls
         new("/xcron/runFailed", ApiRole.Operate, "Repeats failed runs, each with its own scheduled time.")
         {
             Binding = Pipeline.Post(
-                RunFilter.Fields, static scope => new RunFailedOperation(scope.State, scope.Budget, scope.Parts.Runs)),
+                RunFilter.Fields,
+                static scope => new RunFailedOperation(scope.State, scope.Settings, scope.Budget, scope.Parts.Runs)),
             IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,

@@ -24,6 +24,9 @@ internal sealed class AuditFields
 
     private static readonly AuditFields Match = new("task_id name reason missed runs_now");
 
+    private static readonly AuditFields Preview =
+        new("confirm", ("runs", new("task_id name scheduled_time work own_body url_changed left_out")));
+
     private static readonly AuditFields RejectedLine = new("line code reason field replaceable unsettled");
 
     private static readonly AuditFields Step = new("action text command");
@@ -46,10 +49,10 @@ internal sealed class AuditFields
         [typeof(ChangeResponse)] = new(
             "task_id running run_id existing missed runs_now scheduled_time repair owed settled forgotten dismissed "
             + "started remaining left_out dry_run",
-            ("changes", Change)),
+            ("changes", Change), ("preview", Preview)),
         [typeof(ChangeTasksResponse)] = new(
             "dry_run changed unchanged refused runs_now runs task_ids",
-            ("pauses", new("paused_by pause_user pause_note paused_until count task_ids")),
+            ("pauses", new("paused_by pause_user pause_note paused_until count pause_time")), ("preview", Preview),
             ("left_out", new("reason count")), ("tasks", Match), ("errors", Match)),
         [typeof(ApplyResponse)] = new(
             "dry_run unchanged plan headers_ignored",
@@ -57,9 +60,10 @@ internal sealed class AuditFields
         [typeof(BackfillResponse)] = new(
             "task_id dry_run existing plan times", ("steps", new("task_id name runs")), ("backfill", Backfill)),
         [typeof(DismissResponse)] = new(
-            "task_id dismissed outstanding", ("steps", new("task_id name dismissed outstanding"))),
+            "task_id dismissed outstanding",
+            ("steps", new("task_id name dismissed outstanding")), ("preview", Preview)),
         [typeof(RunFailedResponse)] = new(
-            "started existing settled refused complete", ("errors", new("run_id reason"))),
+            "started existing settled refused complete", ("errors", new("run_id reason")), ("preview", Preview)),
         [typeof(QueueResponse)] = new(
             "name max_concurrent max_per_second paused tasks waiting expected_end running retrying failed"),
         [typeof(DeleteQueueResponse)] = new("name"),

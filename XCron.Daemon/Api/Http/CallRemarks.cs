@@ -22,8 +22,9 @@ internal static class CallRemarks
         "changeTasks" =>
             "It needs at least one filter. It writes 500 tasks at a time, and goes on if you disconnect. After an "
             + "error, data says how far it got, and you can send it again. To change only what a person has seen, make "
-            + "a dry run with list_ids, and send its task_ids. retry sends unresolved runs with their own ids. dismiss "
-            + "ends the failures of one-time tasks, and with until those of periodic tasks too.",
+            + "a dry run, and send its plan. A dry run of over a million items has no plan. retry sends unresolved "
+            + "runs with their own ids. dismiss ends the failures of one-time tasks, and with until or run_ids those "
+            + "of periodic tasks too.",
         "apply" =>
             "All changes are made, or none. An option that you leave out gets its default. A task keeps only its "
             + "timezone, its must_report and a day_off of skip. prune never deletes queues or calendars. A task that "

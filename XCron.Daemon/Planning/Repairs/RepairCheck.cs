@@ -87,7 +87,9 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return verdict;
 
         var lacksRoom = verdict.Outcome == RepairOutcome.Opens && !HasRoom(time.ScheduledMs, opening);
-        return lacksRoom ? RefusedByLog(ResultCode.TooManyRuns) : verdict with { Command = command };
+        return lacksRoom
+            ? RefusedByLog(ResultCode.TooManyRuns) with { Warnings = verdict.Warnings }
+            : verdict with { Command = command };
     }
 
     /// <summary>For runTask with a time, which gives a run only to a time that has had none.</summary>

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
@@ -13,6 +14,9 @@ internal sealed record RepairVerdict(RepairOutcome Outcome)
 
     /// <summary>How many times the command is about. Only a dismissal can have several.</summary>
     public long Runs { get; init; } = 1;
+
+    /// <summary>For a dismissal: those of its times that the task lists one by one.</summary>
+    public IReadOnlyList<TimeAccount>? Times { get; init; }
 
     /// <summary>What a person should know before the command is sent.</summary>
     public IReadOnlyList<Wording> Warnings { get; init; } = [];
@@ -75,6 +79,9 @@ internal enum RepairOutcome
     NoRoom,
 
     NoMemory,
+
+    /// <summary>The call has the plan of a dry run, which has not counted the time.</summary>
+    NotPlanned,
 
     /// <summary>Any other refusal. The verdict has the error or the code.</summary>
     Refused,

@@ -205,16 +205,39 @@ internal static class ActionRefusals
     public static Wording Nearest(object? times, object? list) =>
         new(". Nearest: {0}", "。最接近的是：{1}", times, list);
 
-    public static Wording SomeFailedStarted(object? count, object? error) => new(
-        "{0} runs were started; send the same request again for the others. The call ended at a run with this "
-        + "error: {1}",
-        "已启动 {0} 次执行，其余的请再操作一次。中断原因：{1}",
-        count, error);
+    public static Wording SomeDone(object? count, bool areDismissed, object? error) => new(
+        "{0} runs were {1}; repeat the call for the others. It stopped at: {2}",
+        "已{1} {0} 次执行，其余的请再操作一次。中断原因：{2}",
+        count, areDismissed ? new Wording("dismissed", "忽略") : new Wording("started", "启动"), error);
 
-    public static Wording SomeStarted(object? count, object? error) => new(
-        "{0} runs were started; repeat the call for the others. It stopped at: {1}",
-        "已启动 {0} 次执行，其余的请再操作一次。中断原因：{1}",
-        count, error);
+    public static readonly Wording NoPlanOfCall = Wording.Marked(
+        "«plan» is not from a dry run of this action; send it whole and unchanged",
+        "«plan» 不是这个操作的试运行返回的，请完整、原样地发送它");
+
+    public static readonly Wording PlanIsOutdated = new(
+        "the run or its task has changed since it was shown; nothing was done, so try again",
+        "这次执行或它的任务在显示之后有变化，没有做任何处理，请重新操作");
+
+    public static Wording DifferentPauses(object? pauses) => new(
+        "these tasks have different pauses, and nothing was resumed: {0}. To end one of them, add its time as "
+        + "pause_time (--pause-time). To end all, add \"all_pauses\": true (--all-pauses)",
+        "这些任务的暂停各不相同，没有恢复任何任务：{0}。只结束其中一个，请把它的时间作为 pause_time（--pause-time）；"
+        + "要全部结束，请加上 \"all_pauses\": true（--all-pauses）",
+        pauses);
+
+    public static readonly Wording NoFailureToRepeat = new(
+        "the task remembers no failed run that has not been repeated or dismissed",
+        "任务没有保留尚未重新执行或忽略的失败执行");
+
+    public static Wording NoRunToRepeat(object? time, bool hasSucceeded) => new(
+        "the task remembers no run for {0}. {1}",
+        "任务没有保留 {0} 的执行。{1}",
+        time,
+        hasSucceeded
+            ? new Wording(
+                "That run has succeeded. To repeat its day, use xcron backfill --again",
+                "那次执行已经成功。要重做这一天，请使用 xcron backfill --again")
+            : new Wording("Without repeat (--again), it gets one", "不加 repeat（--again）就会为它执行一次"));
 
     public static Wording TooManyMatch(object? max) => new(
         "this node lists at most {0} tasks, and more match; use narrower filters",

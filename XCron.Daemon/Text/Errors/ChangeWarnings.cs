@@ -159,13 +159,13 @@ internal static class ChangeWarnings
         "The task was paused already, without an end, so until does not apply. It stays paused until you resume it.",
         "任务此前已无限期暂停，结束时间不会生效。它会一直暂停，直到你恢复它。");
 
-    public static Wording DifferentPauses(object? count, object? pauses) => new(
-        $"This ends {count} different pauses. Tasks paused: {pauses}. To end only one, filter by paused_by or "
-        + $"pause_time.",
-        $"这会结束 {count} 个不同的暂停：{pauses}。只想结束其中一个时，请用 paused_by 或 pause_time 筛选。");
+    public static Wording DifferentPauses(object? pauses) => new(
+        "This ends different pauses: {0}. To end only one, add its time as pause_time (--pause-time).",
+        "这会结束几个不同的暂停：{0}。只结束其中一个，请把它的时间作为 pause_time（--pause-time）。",
+        pauses);
 
-    public static Wording PausedBy(object? count, object? who, object? note) =>
-        new($"{count} by {who}{note}", $"{who} 暂停了 {count} 个任务{note}");
+    public static Wording PausedBy(object? count, object? who, object? time, object? note) =>
+        new("{0} paused by {1}{2}{3}", "{1} 暂停了 {0} 个任务{2}{3}", count, who, time, note);
 
     public static readonly Wording AllAreSent = new("All are sent", "全部发送");
 

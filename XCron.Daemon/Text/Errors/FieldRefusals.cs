@@ -335,8 +335,8 @@ internal static class FieldRefusals
     public static readonly Wording ListedError =
         new("the error of a run, as listRuns shows it", "listRuns 显示的执行错误");
 
-    public static readonly Wording RunIds =
-        new("an array with at least one run_id, as listRuns shows them", "数组，至少含有一个 listRuns 显示的 run_id");
+    public static Wording RunIds(object? max) =>
+        new("an array of 1 to {0} run ids, as listRuns shows them", "数组，含有 1 到 {0} 个 listRuns 显示的 run_id", max);
 
     public static readonly Wording RunOfTask = new(
         "the run_id of one of the task's runs, such as \"289057701458138645-1\"",

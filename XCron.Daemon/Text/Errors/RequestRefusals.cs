@@ -78,6 +78,10 @@ internal static class RequestRefusals
         "«body» or text is given, so scheduled_time and again must be left out; such a run is always a new one",
         "给出了 «body» 或 text 时，请去掉 scheduled_time 和 again：这样的执行总是新的");
 
+    public static readonly Wording RunIdsWithOtherAction = Wording.Marked(
+        "«run_ids» is only for the actions retry and dismiss",
+        "«run_ids» 只能用于 retry 和 dismiss");
+
     public static readonly Wording IdsWithoutDryRun = Wording.Marked(
         "«list_ids» is true, so dry_run must be true too",
         "«list_ids» 为 true 时，dry_run 也必须为 true");

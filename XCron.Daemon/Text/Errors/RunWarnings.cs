@@ -64,6 +64,30 @@ internal static class RunWarnings
         "The runs have new ids, so the service cannot tell what it has already done. same_id keeps them.",
         "这些执行使用新的 ID，服务无法识别已经做过的工作。same_id 可以保留原 ID。");
 
+    public static readonly Wording NewId = new(
+        "The service cannot recognise a run with a new id, so it may do the work twice. A retry keeps the id.",
+        "服务无法识别使用新 ID 的执行，同一件事可能会做两遍。重试会保留原来的 ID。");
+
+    public static readonly Wording HasSucceeded =
+        new("This run has succeeded, so its work would be done twice.", "这次执行已经成功，同一件事会做两遍。");
+
+    public static Wording HasLaterRuns(object? time) =>
+        new("There are later runs than the failed one of {0}.", "在 {0} 的失败执行之后还有别的执行。", time);
+
+    public static Wording WasNotDue(object? task, object? time, object? nearest) => new(
+        "{0} was not due at {1}, so this run gets an id that the service has not seen{2}.",
+        "{0} 在 {1} 没有计划执行，因此这次执行的 ID 是服务没有见过的{2}。",
+        task, time, nearest);
+
+    public static Wording RetriesNothing(object? time, bool hasOwnBody, object? task) => new(
+        "The run for {0} has failed, and this does not retry it.{1} To retry it: xcron retry {2}",
+        "{0} 的执行已经失败，这不是重试它。{1}要重试它：xcron retry {2}",
+        time,
+        hasOwnBody
+            ? Wording.None
+            : new Wording(" If you retry that run too, the work is done twice.", "如果那次也重试，同一件事会做两遍。"),
+        task);
+
     public static Wording FollowersKeepResults(object? followers, object? command) => new(
         "Its followers keep their old results: {0}. To repeat a day with all its steps: {1}",
         "后续任务仍保留原来的结果：{0}。要重做一天的所有步骤：{1}",

@@ -1,6 +1,15 @@
 // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
 // /openapi/v2.json, which describes each field. Times are strings of unix seconds.
 
+interface PlanPreviewRuns {
+  task_id: string; name?: string; scheduled_time: string; work?: string; work_detail?: string; own_body?: boolean;
+  url_changed?: boolean; left_out?: string;
+}
+
+interface PlanPreview {
+  runs: PlanPreviewRuns[]; effects: string[]; confirm: string[];
+}
+
 interface MessageParts {
   title: string; details?: string; answer?: string; stopped_retrying?: boolean; advice?: string; caution?: string;
   needs_care?: boolean;
@@ -181,13 +190,13 @@ interface CreateTasksAnswer {
 interface UpdateTaskAnswer {
   task_id: string; running: boolean; run_id?: string; existing?: boolean; missed?: number; runs_now?: string;
   scheduled_time?: string; repair?: string; owed?: boolean; settled?: boolean; forgotten?: boolean; dismissed?: boolean;
-  started?: number; remaining?: number; left_out?: number; dry_run?: boolean; changes?: CreateTaskAnswerChanges[];
-  warnings?: string[];
+  started?: number; remaining?: number; left_out?: number; plan?: string; preview?: PlanPreview; dry_run?: boolean;
+  changes?: CreateTaskAnswerChanges[]; warnings?: string[];
 }
 
 interface ChangeTasksAnswerPauses {
   paused_by?: string; pause_user?: string; pause_note?: string; paused_until?: string; count?: number;
-  task_ids?: string[];
+  pause_time?: string; plan?: string;
 }
 
 interface ChangeTasksAnswerLeftOut {
@@ -201,7 +210,8 @@ interface ChangeTasksAnswerTasks {
 interface ChangeTasksAnswer {
   dry_run: boolean; changed: number; unchanged: number; refused: number; runs_now?: number;
   pauses?: ChangeTasksAnswerPauses[]; runs?: number; left_out?: ChangeTasksAnswerLeftOut[];
-  tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[]; task_ids?: string[]; warnings?: string[];
+  tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[]; task_ids?: string[]; plan?: string;
+  preview?: PlanPreview; warnings?: string[];
 }
 
 interface ApplyAnswerErrors {
@@ -219,7 +229,8 @@ interface DismissRunAnswerSteps {
 }
 
 interface DismissRunAnswer {
-  task_id: string; dismissed: number; outstanding: number; steps?: DismissRunAnswerSteps[]; warnings?: string[];
+  task_id: string; dismissed: number; outstanding: number; steps?: DismissRunAnswerSteps[]; plan?: string;
+  preview?: PlanPreview; warnings?: string[];
 }
 
 interface BackfillAnswerSteps {
@@ -237,7 +248,7 @@ interface RunFailedAnswerErrors {
 
 interface RunFailedAnswer {
   started: number; existing: number; settled?: number; refused: number; complete: boolean;
-  errors: RunFailedAnswerErrors[]; warnings?: string[];
+  errors: RunFailedAnswerErrors[]; plan?: string; preview?: PlanPreview; warnings?: string[];
 }
 
 interface ReportRunAnswer {

@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
@@ -5,6 +6,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -51,7 +53,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                     + "work that was done by hand.",
             },
             static (request, word) => (request.Followers = word) is Dismiss or Run)
-        .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value);
+        .WithIntent(static request => request.Intent);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
 
@@ -60,7 +62,9 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
     {
         request = new Request { NowMs = state.NowMs };
-        var error = Reader.ReadDocument(body, request) ?? TaskKey.Read(request.Id, request.Name, out request.Key);
+        var error = Reader.ReadDocument(body, request)
+            ?? TaskKey.Read(request.Id, request.Name, out request.Key)
+            ?? request.Intent.ReadPlan();
         if (error is not null)
             return error;
         var hasOneTime = request.ScheduledMs != 0;
@@ -84,9 +88,12 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         if (request.Followers == Run
             && caller.Role.Lacks(ApiRole.Write, ActionRefusals.RunningFollowers) is { } refusal)
             return refusal;
-        return await (request.Followers == Dismiss
-            ? DismissStepsAsync(request, caller.Aborted)
-            : _change.RunAsync(() => TryAsync(request, caller.Aborted), caller.Aborted));
+
+        var draft = request.Intent.NewDraft(state);
+        var (response, error) = await (request.Followers == Dismiss
+            ? DismissStepsAsync(request, draft, caller.Aborted)
+            : _change.RunAsync(() => TryAsync(request, draft), caller.Aborted));
+        return error is not null ? error : response! with { Plan = draft?.Token, Preview = draft?.Preview };
     }
 
     /// <summary>
@@ -94,7 +101,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     /// halfway, the next step still owes the time, and status says so. The reverse order could hide a loss: if the
     /// first step then succeeded on Monday, its followers would have dismissed Monday, and nothing would show that.
     /// </summary>
-    private async Task<ApiResult<DismissResponse>> DismissStepsAsync(Request request, CancellationToken aborted)
+    private async Task<ApiResult<DismissResponse>> DismissStepsAsync(
+        Request request, PlanDraft? draft, CancellationToken aborted)
     {
         if (!await state.Replica.ReadBarrierAsync(aborted))
             return WriteOutcome.NoMajority;
@@ -117,14 +125,14 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             {
                 Key = new TaskKey(step.Id, null), Skips = request.Skips || (first.IsInOrder && step.IsFollower),
             };
-            var (response, error) = await _change.RunAsync(() => TryAsync(own, aborted), aborted);
+            var (response, error) = await _change.RunAsync(() => TryAsync(own, draft), aborted);
 
             // This step has nothing to dismiss, which is an error only if it is the only step.
             if (error?.Reason == ApiReason.NotWatched && steps.Count > 1)
                 continue;
             if (error is not null)
             {
-                var hasWritten = !request.IsDryRun && done.Exists(static one => one.Dismissed > 0);
+                var hasWritten = draft is null && done.Exists(static one => one.Dismissed > 0);
                 return !hasWritten ? error : error.AfterEarlierWrites() with
                 {
                     Text = ActionRefusals.SomeDismissed(DebtWarnings.NameOf(step), error.Text),
@@ -163,7 +171,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
-    private async Task<ApiResult<DismissResponse>?> TryAsync(Request request, CancellationToken aborted)
+    private async Task<ApiResult<DismissResponse>?> TryAsync(Request request, PlanDraft? draft)
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
@@ -191,9 +199,14 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         if (plan.Error is { } refusal)
             return refusal;
 
+        if (RefuseUnplanned(request, task, plan) is { } outdated)
+            return outdated;
+
         DismissResult result;
-        if (request.IsDryRun)
+        if (draft is not null)
         {
+            draft.Count(task);
+            draft.Count(task, plan.Times, warnings: 0);
             result = plan.Predict();
         }
         else
@@ -218,6 +231,23 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         };
     }
 
+    /// <summary>
+    /// A dry run counts each step, and its runs. A time without a run may be new, because a follower gets it only when
+    /// the step before it is dismissed. And an until in the future also stands for the runs that have yet to come.
+    /// </summary>
+    private static ApiError? RefuseUnplanned(Request request, TaskRecord task, DismissalPlan dismissal)
+    {
+        var plan = request.Intent.Plan;
+        if (!plan.IsWhole)
+            return null;
+        if (plan.IsEdited(task))
+            return Plan.Edited;
+
+        var hasTimes = request.UntilMs > request.NowMs
+            || dismissal.Times.TrueForAll(time => time.Latest is null || plan.Has(task.Id, time));
+        return plan.Has(task.Id) && hasTimes ? null : Plan.Outdated;
+    }
+
     internal sealed record Request
     {
         /// <summary>The time from which a delay in the request counts.</summary>
@@ -228,7 +258,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         public long ScheduledMs;
         public long UntilMs;
         public bool Skips;
-        public bool IsDryRun;
+        public Intent Intent = new(PlanAction.Dismiss);
 
         /// <summary>"dismiss" or "run", or empty if the request does not say what the followers do.</summary>
         public string Followers = "";

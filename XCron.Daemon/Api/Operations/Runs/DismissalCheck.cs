@@ -103,7 +103,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     }
 
     /// <summary>Whether the command dismisses this time. The time 0 stands for none.</summary>
-    private bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= _lastMs;
+    public bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= _lastMs;
 
     private bool HasYetToPassOn(TaskRecord earlierStep) =>
         earlierStep.IsStillDue(_lastMs)

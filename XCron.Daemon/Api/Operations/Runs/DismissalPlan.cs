@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -85,18 +86,19 @@ internal sealed class DismissalPlan
     /// <summary>Null if the command may be sent.</summary>
     public ApiError? Error { get; }
 
-    /// <summary>What the command would do, as far as the task lists its times one by one.</summary>
+    /// <summary>The times that the command would dismiss, as far as the task lists them one by one.</summary>
+    public List<TimeAccount> Times =>
+        field ??= [.. Account.Unsettled.Where(time => Account.IsOneTime || Check.Covers(time.ScheduledMs))];
+
+    private TaskAccount Account => field ??= _state.AccountOf(DebtRules.AddDebts(_task, Command.Owed));
+
+    /// <summary>What the command would do with these times.</summary>
     public DismissResult Predict()
     {
-        var account = _state.AccountOf(DebtRules.AddDebts(_task, Command.Owed));
-        var lastMs = Math.Max(Command.ScheduledMs, Command.UntilMs);
-        var times = account.Unsettled
-            .Where(time => account.IsOneTime || (Command.ScheduledMs <= time.ScheduledMs && time.ScheduledMs <= lastMs))
-            .ToList();
-        var ended = times.Count(static time => time.Debt is { State: DebtState.Outstanding });
+        var ended = Times.Count(static time => time.Debt is { State: DebtState.Outstanding });
         return new()
         {
-            Dismissed = Math.Max(times.Count, Command.Ahead ? 1 : 0), Outstanding = account.OutstandingCount - ended,
+            Dismissed = Math.Max(Times.Count, Command.Ahead ? 1 : 0), Outstanding = Account.OutstandingCount - ended,
         };
     }
 

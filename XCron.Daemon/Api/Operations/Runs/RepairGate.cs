@@ -30,7 +30,9 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
         // A run for a time that needs none is more than a repair, so it takes the role write.
         if (!time.IsUnsettled && role.Lacks(ApiRole.Write, ActionRefusals.NeedlessRun) is { } notAllowed)
             return new(RepairOutcome.Refused) { Error = notAllowed };
-        return RefuseMemory(task, opening) is { } full ? new(RepairOutcome.NoMemory) { Error = full } : verdict;
+        return RefuseMemory(task, opening) is { } full
+            ? new(RepairOutcome.NoMemory) { Error = full, Warnings = verdict.Warnings }
+            : verdict;
     }
 
     /// <summary>A task's first open run is already in the memory budget, so only a further run is refused.</summary>

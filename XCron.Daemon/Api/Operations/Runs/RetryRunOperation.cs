@@ -1,16 +1,14 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
-using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
-using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
-using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
@@ -20,7 +18,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// POST /xcron/retryRun: sends a run again under its own id, or makes up for a time that had no run. The request names
 /// a run, a scheduled time, or all unsettled times of one task. <see cref="RepairGate"/> decides what is allowed.
 /// </summary>
-internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
+internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
     : IBodyOperation<RetryRunOperation.Request, ChangeResponse>
 {
     private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
@@ -48,14 +46,16 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         .Flag(
             "all", "With task_id or name: retries all runs that are not done, oldest first, from scheduled_time on.",
             static (request, value) => request.IsAll = value)
-        .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value);
+        .WithIntent(static request => request.Intent);
 
     public static FieldTable Fields => Reader.Fields;
+
+    public BodyRules Rules => PlanTokens.RulesOf(settings);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
     {
         request = new Request { NowMs = state.NowMs };
-        if (Reader.ReadDocument(body, request) is { } error)
+        if ((Reader.ReadDocument(body, request) ?? request.Intent.ReadPlan()) is { } error)
             return error;
         if (request.Run is { } run)
         {
@@ -108,32 +108,49 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
     private async Task<ApiResult<ChangeResponse>> RepairAsync(
         Request request, RepairGate gate, RepairCheck check, TimeAccount time)
     {
-        var ask = new RepairAsk(RepairAsker.ByName) { UnlessSettled = request.UnlessSettled };
-        var account = check.Account;
-        var plan = gate.Of(check, time, ask, isMeant: request.Means);
-        if (plan.Error is not null)
-            return plan.Error;
+        // A plan that needed no confirmation was for an unsettled time, and the log checks that it still is.
+        var plan = request.Intent.Plan;
+        var unlessSettled = request.UnlessSettled || plan is { IsWhole: true, Confirmed: [] };
+        var task = check.Account.Task;
 
-        var repair = Repair.ForNamed(time);
+        // If the time has had a further run or attempt since the plan, the call is a repeat and starts nothing.
+        var verdict = gate.Of(
+            check,
+            time,
+            new(RepairAsker.ByName) { UnlessSettled = unlessSettled },
+            isMeant: run => request.Means(run) && (!plan.Has(task.Id) || plan.Has(task.Id, time)));
+        if (verdict.Error is not null)
+            return verdict.Error;
 
         // This is the result if nothing is written. A task can know of a success whose run it has forgotten. The result
         // then names the first run of that time, whose number is the time itself.
+        var repair = Repair.ForNamed(time);
         var sequenceWithoutRun = time.Standing == Standing.Succeeded ? time.ScheduledMs : 0;
-        var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? sequenceWithoutRun)
+        var result = new ChangeResult(task.Id, time.Latest?.Sequence ?? sequenceWithoutRun)
         {
             Running = repair is Repair.Wait,
-            Existing = plan.Outcome == RepairOutcome.Known,
+            Existing = verdict.Outcome == RepairOutcome.Known,
         };
-        if (plan.Command is not null && !request.IsDryRun)
+        var draft = request.Intent.NewDraft(state);
+        if (verdict.Command is not null)
         {
-            var outcome = await state.Replica.ProposeAsync(plan.Command.ToByteArray());
+            var confirm = ConfirmationsOf(time, verdict);
+            var item = PlanItem.Of(task, PlanAction.Retry).At(time.ScheduledMs, time.Latest, verdict.Warnings.Count);
+            if (plan.Refuse(task, item, confirm) is { } outdated)
+                return outdated;
+            draft?.Confirm.AddRange(confirm);
+            draft?.Count(task, [time], verdict.Warnings.Count);
+        }
+
+        if (verdict.Command is not null && draft is null)
+        {
+            var outcome = await state.Replica.ProposeAsync(verdict.Command.ToByteArray());
             if (state.ErrorOf(outcome, request.Key) is { } error)
                 return error;
             result = ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span);
         }
 
-        var hasWarnings = !result.Existing && plan.Warnings.Count > 0;
-        return ChangePresenter.ResponseOf(result, hasWarnings ? [.. plan.Warnings] : null) with
+        return ChangePresenter.ResponseOf(result, result.Existing ? null : [.. verdict.Warnings]) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
             Repair = result switch
@@ -147,7 +164,17 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             Settled = time.IsSettled || time.IsForgotten,
             Forgotten = time.IsForgotten,
             Dismissed = time.Standing == Standing.Dismissed,
+            Plan = draft?.Token,
+            Preview = draft?.Preview,
         };
+    }
+
+    /// <summary>A warning about a time that needs a success is no reason to stop a script.</summary>
+    private static string[] ConfirmationsOf(TimeAccount time, RepairVerdict verdict)
+    {
+        if (time.IsUnsettled || verdict.Warnings.Count == 0)
+            return [];
+        return [time.Standing == Standing.Dismissed ? Confirmations.Dismissed : Confirmations.NotOwed];
     }
 
     /// <summary>
@@ -156,44 +183,33 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
     /// </summary>
     private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskAccount account)
     {
-        List<(RepairItem Item, RepairVerdict Verdict)> judged = [];
-        var loop = new RepairLoop(
-            state,
-            (check, item, opening) => BulkRetries.Judge(gate, RepairAsk.AllOfTask, check, item, opening),
-            (item, verdict) => judged.Add((item, verdict)))
+        var planner = new RunPlanner(state, request.Intent)
         {
-            IsDryRun = request.IsDryRun,
+            Judge = (check, item, opening) => BulkRetries.Judge(gate, RepairAsk.AllOfTask, check, item, opening),
             WaitsForRoom = false,
         };
+        var tally = planner.Tally;
         var times = BulkRetries.Find(state, account).Where(time => time.ScheduledMs >= request.TimeMs).ToList();
-        var heldCount = times.RemoveAll(BulkRetries.IsHeld);
-        var error = await loop.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default);
+        tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(BulkRetries.IsHeld));
+        if (await planner.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default) is { } error)
+            return error;
+        if (tally.FirstRefusal is { } refusal)
+            return planner.AfterEarlierWrites(refusal);
 
-        // The call also fails if one time was refused. Without such a time, Find returns a pair of nulls.
-        error ??= judged.Find(static one => one.Verdict.Outcome is RepairOutcome.Refused or RepairOutcome.NoMemory)
-            .Verdict?.Error;
-        if (error is not null)
-        {
-            return loop.Repaired == 0 || request.IsDryRun
-                ? error
-                : error.AfterEarlierWrites() with { Text = ActionRefusals.SomeStarted(loop.Repaired, error.Text) };
-        }
-
-        var remaining = judged.FindAll(static one => one.Verdict.Outcome == RepairOutcome.NoRoom);
-        var leftOut = judged.Select(static one => RunReports.CautionOf(one.Verdict.Outcome)).OfType<string>()
-            .Concat(Enumerable.Repeat(LeftOutRuns.Paused, heldCount)).ToList();
-        var warnings = new WarningList();
-        warnings.Add(leftOut.CountBy(static why => why).Select(static one => LeftOutWarnings.Of(one.Key, one.Value)));
-        warnings.Add(judged.SelectMany(static one => one.Verdict.Warnings));
+        // A run that waits for its own next attempt is not lost, and one without room is counted as remaining.
+        var leftOut = Array.FindAll(
+            tally.LeftOut, static left => left.Reason is not (LeftOutRuns.NoRoom or LeftOutRuns.Backoff));
         return new ChangeResponse
         {
             TaskId = account.Task.Id.ToString(),
-            Running = loop.Repaired > 0 || !account.Task.Runs.IsEmpty,
-            Started = loop.Repaired,
-            Remaining = remaining.Count,
-            LeftOut = leftOut.Count,
-            ScheduledTime = remaining.Count == 0 ? null : new Moment(remaining.Min(static one => one.Item.TimeMs)),
-            Warnings = warnings.ToArray(),
+            Running = tally.Runs > 0 || !account.Task.Runs.IsEmpty,
+            Started = (int)tally.Runs,
+            Remaining = (int)tally.CountOf(RepairOutcome.NoRoom),
+            LeftOut = (int)leftOut.Sum(static left => left.Count),
+            ScheduledTime = Moment.OrNull(tally.FirstWithoutRoomMs),
+            Plan = planner.Draft?.Token,
+            Preview = planner.Draft?.Preview,
+            Warnings = tally.WarningsWith(leftOut),
         };
     }
 
@@ -208,7 +224,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         public TaskKey Key;
         public long TimeMs;
         public bool UnlessSettled;
-        public bool IsDryRun;
+        public Intent Intent = new(PlanAction.Retry);
         public bool IsAll;
 
         /// <summary>False if the caller has seen an earlier run or attempt than this one.</summary>

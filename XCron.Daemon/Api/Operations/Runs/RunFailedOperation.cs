@@ -1,7 +1,7 @@
 using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
-using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
@@ -18,10 +18,13 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// POST /xcron/runFailed: repeats failed runs, each with its own scheduled time. Skips runs that are settled or were
 /// already repeated, so the request can safely be sent again.
 /// </summary>
-internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget, IRecentRuns recentRuns)
+internal sealed class RunFailedOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, IRecentRuns recentRuns)
     : IBodyOperation<RunFilter, RunFailedResponse>
 {
     private const int MaxErrors = 10;
+
+    public BodyRules Rules => PlanTokens.RulesOf(settings);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
     {
@@ -42,41 +45,48 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
 
         // A person who lists run_ids gets these runs even if their times are settled. A person who selects by error
         // knows how the runs failed, and so accepts that their work may have been done.
-        var ask = new RepairAsk(request.Runs is null ? RepairAsker.Bulk : RepairAsker.ByName)
+        var isByName = request is { Runs: not null, UnlessSettled: false };
+        var ask = new RepairAsk(isByName ? RepairAsker.ByName : RepairAsker.Bulk)
         {
             KeepsIds = request.KeepsIds,
-            UnlessSettled = request.Runs is null,
+            UnlessSettled = !isByName,
             AcceptsInDoubt = request.Error is not null,
         };
         var gate = new RepairGate(state, budget, caller.Role);
-        var tally = new Tally();
+        var planner = new RunPlanner(state, request.Intent)
+        {
+            Judge = (check, item, opening) => Judge(gate, ask, check, item, opening),
+        };
+        var tally = planner.Tally;
 
         // The caller may have meant a family with a "*" as a pattern, and is warned if that would select more tasks.
         var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
         tally.Warnings.Add(FamilyWarnings.WarningsOf(state.Tasks, family, static task => task.HasFailed));
-        var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);
-        var items = RunsByTask(request, tally)
+        var isComplete = true;
+        var items = RunsByTask(request, () => isComplete = false)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))
             .Select(static run => new RepairItem(run.Task, run.ScheduledMs, new RunAccount(null, run.Ended)));
-        if (await loop.RunAsync(items, caller.Aborted) is { } error)
-        {
-            return loop.Repaired == 0 ? error : error.AfterEarlierWrites() with
-            {
-                Text = ActionRefusals.SomeFailedStarted(loop.Repaired, error.Text),
-            };
-        }
+        if (await planner.RunAsync(items, caller.Aborted) is { } error)
+            return error;
 
-        if (!request.KeepsIds && loop.Repaired > 0)
+        if (!request.KeepsIds && tally.Runs > 0)
             tally.Warnings.Add([RunWarnings.NewIds]);
         return new RunFailedResponse
         {
-            Started = loop.Repaired,
-            Existing = tally.Existing,
-            Settled = tally.Settled,
-            Refused = tally.Refused,
-            Complete = tally.IsComplete,
-            Errors = tally.Errors,
-            Warnings = tally.Warnings.ToArray(),
+            Started = (int)tally.Runs,
+            Existing = (int)tally.CountOf(RepairOutcome.Known),
+            Settled = (int)(tally.CountOf(RepairOutcome.Settled) + tally.CountOf(RepairOutcome.DayIsDone)),
+            Refused = (int)tally.ErrorCount,
+            Complete = isComplete,
+            Errors = [.. tally.Errors.Take(MaxErrors).Select(static one => new RefusedRun
+            {
+                RunId = RunId.Format(one.Item.Task, one.Item.Seen!.Sequence),
+                Reason = one.Verdict.Error!.Reason,
+                Message = one.Verdict.Error.Text,
+            })],
+            Plan = planner.Draft?.Token,
+            Preview = planner.Draft?.Preview,
+            Warnings = tally.WarningsWith(tally.LeftOut.Where(static left => left.Reason == LeftOutRuns.NotShown)),
         };
     }
 
@@ -84,7 +94,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
     /// Returns the known runs of each task that has failed, however many tasks these are. The recent runs of the
     /// cluster add the runs that a task has forgotten, and the URL that a run had before an update.
     /// </summary>
-    private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
+    /// <param name="noteForgotten">Called if xcron has forgotten failed runs that may match too.</param>
+    private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Action noteForgotten)
     {
         var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.Selector.BeginMs;
         var recent = recentRuns.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
@@ -99,7 +110,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
                 ? [.. runs.UnionBy(own, static run => run.Cursor.Sequence)]
                 : [.. own];
             if (mayHaveForgotten && MayLackMatchingFailures(task, known, filter.Selector))
-                tally.IsComplete = false;
+                noteForgotten();
             yield return known;
         }
 
@@ -124,7 +135,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
     }
 
     /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>
-    /// <param name="opening">How many runs of the task the loop is opening just now.</param>
+    /// <param name="opening">How many runs of the task the planner is opening just now.</param>
     private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, RepairItem item, int opening)
     {
         if (check.Account.OfRun(item.Seen!.Sequence) is not { } time)
@@ -141,43 +152,5 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
 
         RepairVerdict Refusal(long code) =>
             new(RepairOutcome.Refused) { Error = state.ErrorOf(code, new TaskKey(item.Task, null)) };
-    }
-
-    private sealed class Tally
-    {
-        /// <summary>How many runs were already repeated, whatever the result was.</summary>
-        public int Existing { get; private set; }
-
-        public int Settled { get; private set; }
-
-        public int Refused { get; private set; }
-
-        /// <summary>False if xcron has forgotten failed runs that may match too.</summary>
-        public bool IsComplete { get; set; } = true;
-
-        /// <summary>The first few refused runs.</summary>
-        public List<RefusedRun> Errors { get; } = [];
-
-        public WarningList Warnings { get; } = new();
-
-        public void Count(RepairItem item, RepairVerdict verdict)
-        {
-            var id = RunId.Format(item.Task, item.Seen!.Sequence);
-            Warnings.Add(id, verdict.Warnings);
-            if (verdict.Outcome == RepairOutcome.Known)
-            {
-                Existing++;
-            }
-            else if (verdict.Outcome is RepairOutcome.Settled or RepairOutcome.DayIsDone)
-            {
-                Settled++;
-            }
-            else if (verdict.Error is { } why)
-            {
-                Refused++;
-                if (Refused <= MaxErrors)
-                    Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Text });
-            }
-        }
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
@@ -14,6 +15,9 @@ namespace XCron.Daemon.Api.Operations.Runs;
 internal sealed class RunFilter
 {
     public const string SameId = "same_id";
+
+    public static readonly Field RunIdsField =
+        new("run_ids", FieldType.Array, FieldRefusals.RunIds(ApiLimits.MaxTaskIds)) { ValueType = FieldType.Text };
 
     private static readonly ObjectReader<RunFilter> Reader = new ObjectReader<RunFilter>()
         .Add(
@@ -42,12 +46,8 @@ internal sealed class RunFilter
             new("error", FieldType.Text, FieldRefusals.ListedError),
             static (filter, text) => (filter.Error = text).Length > 0)
         .Add(
-            new("run_ids", FieldType.Array, FieldRefusals.RunIds)
-            {
-                Doc = "Only these runs, even if they were dismissed.",
-                ValueType = FieldType.Text,
-            },
-            ReadRunIds)
+            RunIdsField with { Doc = "Only these runs, even if they were dismissed." },
+            static (ref json, table, field, filter) => ReadRunIds(ref json, table, field, out filter.Runs))
         .Name(
             new("set", TextKind.Name)
             {
@@ -60,10 +60,17 @@ internal sealed class RunFilter
         .Flag(
             SameId,
             "Retries each run with its own run id, as retryRun does. This is no filter.",
-            static (filter, value) => filter.KeepsIds = value);
+            static (filter, value) => filter.KeepsIds = value)
+        .Flag(
+            "unless_settled", "With run_ids: leaves out runs that are settled or in doubt, as the other filters do.",
+            static (filter, value) => filter.UnlessSettled = value)
+        .WithIntent(static filter => filter.Intent);
+
+    /// <summary>The filters are the fields before same_id.</summary>
+    private static readonly int FilterCount = Array.IndexOf(Fields.Names, SameId);
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
-        RequestRefusals.NoFilter(string.Join(", ", Fields.Names.Except([SameId]))));
+        RequestRefusals.NoFilter(string.Join(", ", Fields.Names[..FilterCount])));
 
     /// <summary>The time from which a delay in the request counts.</summary>
     public long NowMs;
@@ -71,6 +78,7 @@ internal sealed class RunFilter
     public long UntilMs = long.MaxValue;
     public long EndedSinceMs;
     public bool KeepsIds;
+    public bool UnlessSettled;
     public string UrlPrefix = "";
     public string? Queue;
     public string? InFamily;
@@ -91,6 +99,8 @@ internal sealed class RunFilter
         Match = Match,
     };
 
+    public Intent Intent { get; } = new(PlanAction.Run);
+
     public static FieldTable Fields => Reader.Fields;
 
     public ApiError? Read(ReadOnlyMemory<byte> body)
@@ -98,9 +108,10 @@ internal sealed class RunFilter
         if (Reader.ReadGivenFields(body, this, out var seen) is { } error)
             return error;
 
-        // Each given field has a bit in seen. The last field is same_id, which is no filter.
-        var onlySameId = 1U << (Fields.Names.Length - 1);
-        return seen == 0 || seen == onlySameId ? NoFilter : null;
+        // Each given field has a bit in seen.
+        var hasFilter = (seen & ((1UL << FilterCount) - 1)) != 0;
+        Intent.Action = KeepsIds ? PlanAction.Retry : PlanAction.Run;
+        return hasFilter ? Intent.ReadPlan() : NoFilter;
     }
 
     public bool Matches(TaskRun run) =>
@@ -112,19 +123,21 @@ internal sealed class RunFilter
     public bool MatchesSet(EncodedDefinition definition) =>
         Set is null || definition.Set.SequenceEqual(Set);
 
-    private static bool ReadRunIds(ref StrictJson json, FieldTable table, int field, RunFilter filter)
+    public static bool ReadRunIds(
+        ref StrictJson json, FieldTable table, int field, out HashSet<(TaskId Task, long Sequence)>? runs)
     {
-        filter.Runs = [];
+        runs = [];
         if (!json.Array(table, field))
             return false;
         while (json.NextElement() && json.String(table, field, out var text))
         {
             if (RunId.Parse(text) is not { } run)
                 return json.Refuse(table, field);
-            filter.Runs.Add(run);
+            if (runs.Add(run) && runs.Count > ApiLimits.MaxTaskIds)
+                return json.Fail(ApiError.BadRequest(FieldRefusals.TooManyElements("run_ids", table.Expected(field))));
         }
 
-        return filter.Runs.Count == 0
+        return runs.Count == 0
             ? json.Fail(ApiError.BadRequest(FieldRefusals.Empty("run_ids", table.Expected(field))))
             : json.Error is null;
     }

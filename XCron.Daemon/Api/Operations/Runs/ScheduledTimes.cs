@@ -20,6 +20,10 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
 {
     private const int SecondMs = 1000;
 
+    /// <summary>Whether the due times follow from the clock alone. Those of an interval do not.</summary>
+    public bool HasCron =>
+        FindSchedule() is not null && !ScheduleParser.CountsFromStart(FirstOfChain.Definition.Terms.Format);
+
     /// <summary>The tasks before this task in its chain that the caller may see, the nearest first.</summary>
     private IEnumerable<TaskRecord> Predecessors =>
         state.Tasks.Order.WithPredecessors(account.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
@@ -70,27 +74,22 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// </summary>
     public bool IsOfSchedule(long timeMs)
     {
-        var first = FirstOfChain;
-        var hasCron = FindSchedule() is not null && !ScheduleParser.CountsFromStart(first.Definition.Terms.Format);
-        var schedule = hasCron ? new ScheduleCache().FindWithCalendar(first, state.Tasks.Calendars, state.NowMs) : null;
+        var schedule =
+            HasCron ? new ScheduleCache().FindWithCalendar(FirstOfChain, state.Tasks.Calendars, state.NowMs) : null;
         return schedule?.NextAfter(timeMs - 1) == timeMs || Around(timeMs).Contains(timeMs);
     }
 
-    public ApiError NoSuchTime(long givenMs)
+    public ApiError NoSuchTime(long givenMs) =>
+        new(ApiCode.NoSuchTask, ActionRefusals.NotScheduled(Show(givenMs), NearestTo(givenMs)), ApiReason.NoSuchTime);
+
+    /// <summary>The end of a sentence that names the two nearest times, if there are any.</summary>
+    public Wording NearestTo(long givenMs)
     {
-        var zone = state.Tasks.ZoneOf(account.Task) ?? Zone.Utc;
         var nearest = account.Times.Concat(Around(givenMs)).Concat(TimesOfChain).Distinct()
             .OrderBy(timeMs => Math.Abs(timeMs - givenMs)).Take(2).Order().Select(Show).ToList();
-        return new ApiError(
-            ApiCode.NoSuchTask,
-            ActionRefusals.NotScheduled(
-                Show(givenMs),
-                nearest.Count == 0
-                    ? Wording.None
-                    : ActionRefusals.Nearest(string.Join(" and ", nearest), string.Join('、', nearest))),
-            ApiReason.NoSuchTime);
-
-        string Show(long timeMs) => $"{UnixTime.Format(timeMs)} ({DebtCauses.Format(timeMs, zone)})";
+        return nearest.Count == 0
+            ? Wording.None
+            : ActionRefusals.Nearest(string.Join(" and ", nearest), string.Join('、', nearest));
     }
 
     /// <summary>
@@ -127,6 +126,9 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
         for (var timeMs = account.Task.NextDueMs; timeMs != 0 && timeMs <= nowMs; timeMs = due?.NextAfter(timeMs) ?? 0)
             yield return timeMs;
     }
+
+    private string Show(long timeMs) =>
+        $"{UnixTime.Format(timeMs)} ({DebtCauses.Format(timeMs, state.Tasks.ZoneOf(account.Task) ?? Zone.Utc)})";
 
     /// <summary>The last due time before a time, the first due time from it on, and the next due time.</summary>
     private IEnumerable<long> Around(long timeMs)

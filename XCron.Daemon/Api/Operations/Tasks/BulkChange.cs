@@ -1,4 +1,5 @@
 using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
@@ -8,6 +9,8 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -28,7 +31,6 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     // The commands for the next log entry.
     private readonly List<BulkStep> _steps = [];
-    private readonly List<ListedTask> _listed = [];
     private readonly List<MatchedTask> _changedTasks = [];
     private readonly List<MatchedTask> _refusedTasks = [];
 
@@ -42,53 +44,78 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private readonly Dictionary<TaskId, long> _debtsToEnd = [];
 
     private readonly WarningList _warnings = new();
-    private readonly EndedPauses _pauses = new(request.ListsIds);
+    private readonly EndedPauses _pauses = new(state, request.Intent);
+    private readonly PlanDraft? _draft = request.Intent.NewDraft(state);
     private AuditNotes? _audit;
     private long _endedDebts;
     private long _runsNow;
     private long _changed;
     private long _unchanged;
     private long _refused;
+    private long _notPlanned;
 
-    private BulkAction Action => request.Action;
+    private PlanAction Action => request.Intent.Action;
 
-    private bool IsDryRun => request.IsDryRun;
+    private bool IsDryRun => request.Intent.IsDryRun;
 
     private long UntilMs => request.UntilMs;
 
-    /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="audit">Gets the action and the tasks that change, or null.</param>
-    public async Task<ApiError?> RunAsync(AuditNotes? audit)
+    public async Task<BulkOutcome> RunAsync(AuditNotes? audit)
     {
         _audit = IsDryRun ? null : audit;
-        var error = await ChangeAsync(FirstPass()) ?? await ChangeAsync(SecondPass());
-        if (Action == BulkAction.Delete && !IsDryRun && (error is null || _changed > 0))
+        var error = RefuseDifferentPauses() ?? await ChangeAsync(FirstPass()) ?? await ChangeAsync(SecondPass());
+        if (Action == PlanAction.Delete && !IsDryRun && (error is null || _changed > 0))
             await state.AwaitRecalls(CancellationToken.None);
 
-        if (_pauses.Warning is { } differentPauses)
-            _warnings.Add([differentPauses]);
-
-        var hasWritten = !IsDryRun && _changed > 0;
-        if (error is null || !hasWritten)
-            return error;
-        return error.AfterEarlierWrites() with { Text = ActionRefusals.SomeChanged(_changed, error.Text) };
+        if (_pauses.AreDifferent)
+            _warnings.Add([ChangeWarnings.DifferentPauses(_pauses.Describe())]);
+        if (_pauses.NeedChoice)
+            _draft?.Confirm.Add(Confirmations.DifferentPauses);
+        if (error is not null && !IsDryRun && _changed > 0)
+            error = error.AfterEarlierWrites() with { Text = ActionRefusals.SomeChanged(_changed, error.Text) };
+        return new(ToResponse(), error, _draft);
     }
 
-    public ChangeTasksResponse ToResponse() => new()
+    private ChangeTasksResponse ToResponse()
     {
-        DryRun = IsDryRun,
-        Changed = _changed,
-        Unchanged = _unchanged,
-        Refused = _refused,
-        RunsNow = _runsNow,
-        Pauses = _pauses.ToList(),
-        Tasks = _changedTasks,
-        Errors = _refusedTasks,
-        Warnings = _endedDebts == 0
-            ? _warnings.ToArray()
-            : [DebtWarnings.OfEnded(_endedDebts, ChangeWarnings.TheseTasks)],
-        TaskIds = request.ListsIds && _listed.Count == _changed ? _listed.Select(static task => $"{task}") : null,
-    };
+        Wording[] warnings =
+            _endedDebts == 0 ? _warnings.ToArray() : [DebtWarnings.OfEnded(_endedDebts, ChangeWarnings.TheseTasks)];
+        return new()
+        {
+            DryRun = IsDryRun,
+            Changed = _changed,
+            Unchanged = _unchanged,
+            Refused = _refused,
+            RunsNow = _runsNow,
+            Pauses = _pauses.ToList(),
+            LeftOut = _notPlanned == 0 ? null : [new() { Reason = LeftOutRuns.NotShown, Count = _notPlanned }],
+            Tasks = _changedTasks,
+            Errors = _refusedTasks,
+            Warnings = _notPlanned == 0 ? warnings : [LeftOutWarnings.OfUncountedTasks(_notPlanned), .. warnings],
+        };
+    }
+
+    /// <summary>A filter may find somebody else's pause, with a note such as "do not resume".</summary>
+    private ApiError? RefuseDifferentPauses()
+    {
+        var hasChosen = request is { Only: not null } or { Plan.IsWhole: true } or { EndsAllPauses: true }
+            or { Filter.PauseTimeMs: not null };
+        if (Action != PlanAction.Resume || IsDryRun || hasChosen)
+            return null;
+
+        var pauses = new EndedPauses(state, request.Intent);
+        using var scan = request.Scan(state.Tasks);
+        while (NextMatch(scan) is { } task)
+        {
+            if (task.Phase == TaskPhase.Paused)
+                pauses.Add(task);
+        }
+
+        return pauses.NeedChoice
+            ? new(ApiCode.Conflict, ActionRefusals.DifferentPauses(pauses.Describe()), ApiReason.DifferentPauses)
+            : null;
+    }
 
     private IEnumerable<TaskRecord> FirstPass()
     {
@@ -96,7 +123,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         using var scan = request.Scan(state.Tasks);
         while (NextMatch(scan) is { } task)
         {
-            if (Action == BulkAction.Delete && DependentsOf(task).Any())
+            if (Action == PlanAction.Delete && DependentsOf(task).Any())
                 _postponed.Add(task.Id);
             else
                 yield return task;
@@ -151,8 +178,6 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         foreach (var task in tasks)
         {
             Add(task);
-            if (request.ListsIds && _changed > BulkRequest.MaxListed)
-                return BulkRequest.TooMany;
             if (_steps.Count == MaxSteps && await WriteAsync() is { } error)
                 return error;
         }
@@ -164,19 +189,25 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     {
         // A dependent that this call deletes too does not count, because it is deleted before the task.
         var code = Predict(task, hasDependents: !LosesAllDependents(task));
-        if (code == ResultCode.Ok && Action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
+        if (code == ResultCode.Ok && !request.Plan.Allows(task.Id))
+        {
+            _notPlanned++;
+            return;
+        }
+
+        if (code == ResultCode.Ok && Action == PlanAction.Delete && (task.IsFollower || task.IsInOrder))
             _deletedDependents.Add(task.Id);
-        if (code == ResultCode.Ok && request.ListsIds && _listed.Count < BulkRequest.MaxListed)
-            _listed.Add(ListedTask.Of(task));
+        if (code == ResultCode.Ok)
+            _draft?.Count(task);
 
         // A pause with until gives no end to a task that is already paused without one.
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task, state.Tasks.Version))
             _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
         else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } debtWarnings)
             _warnings.Add(DebtWarnings.NameOf(task), debtWarnings);
-        if (code == ResultCode.Ok && Action == BulkAction.Resume)
+        if (code == ResultCode.Ok && Action == PlanAction.Resume)
             _resumes[task.Id] = (task, TaskResume.Make(task, state, settings));
-        if (Action == BulkAction.Delete && task.IsWatched)
+        if (Action == PlanAction.Delete && task.IsWatched)
             _debtsToEnd[task.Id] = new RecordAccount(task).DebtCount;
 
         var name = task.Definition.Name;
@@ -186,31 +217,31 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             return;
         }
 
-        // With task_ids, the log checks that the task is still unedited, but it finds the task for that check only by
+        // With a plan, the log checks that the task is still unedited, but it finds the task for that check only by
         // name. The step for a task without a name is not checked, and BulkWriter writes it before the checked ones.
         // That is safe, because no task can follow or need a task without a name.
-        var isChecked = request.Only is not null && name.Length > 0;
+        var isChecked = request.Plan.Has(task.Id) && name.Length > 0;
         _steps.Add(new(task.Id, name, CommandFor(task), isChecked ? Expectations.OfTask(name, task) : null));
     }
 
     /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
     private int Predict(TaskRecord task, bool hasDependents) => Action switch
     {
-        BulkAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause(state.Tasks.Version))
+        PlanAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause(state.Tasks.Version))
             && !PauseHandler.StopsBackfill(task, state.Tasks) => ResultCode.Unchanged,
-        BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
-        _ when request.IsEdited(task) => ResultCode.Changed,
-        BulkAction.Delete when hasDependents =>
+        PlanAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
+        _ when request.Plan.IsEdited(task) => ResultCode.Changed,
+        PlanAction.Delete when hasDependents =>
             task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
-        BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
-        BulkAction.Delete when Backfills.FirstOf(task, state.Tasks) is not null => ResultCode.InBackfill,
+        PlanAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
+        PlanAction.Delete when Backfills.FirstOf(task, state.Tasks) is not null => ResultCode.InBackfill,
         _ => ResultCode.Ok,
     };
 
     private TaskCommand CommandFor(TaskRecord task) => Action switch
     {
-        BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value, UntilMs = UntilMs } },
-        BulkAction.Resume => new() { Resume = _resumes[task.Id].Resume.Command },
+        PlanAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value, UntilMs = UntilMs } },
+        PlanAction.Resume => new() { Resume = _resumes[task.Id].Resume.Command },
         _ => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
     };
 
@@ -253,17 +284,18 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             if (runsNow is not null)
                 _runsNow++;
             _changed++;
-            if (_changed <= BulkRequest.MaxShown)
+            if (_changed <= ApiLimits.MaxShownTasks)
                 _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
         else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
             or ResultCode.InBackfill or ResultCode.Changed)
         {
             _refused++;
-            if (_refused > BulkRequest.MaxShown)
+            if (_refused > ApiLimits.MaxShownTasks)
                 return;
-            var isEdited = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && request.IsEdited(task);
-            var why = isEdited ? BulkRequest.Edited : state.ErrorOf(code, new TaskKey(id, null))!;
+            var isEdited =
+                code == ResultCode.Changed && state.Tasks.Find(id) is { } task && request.Plan.IsEdited(task);
+            var why = isEdited ? Plan.Edited : state.ErrorOf(code, new TaskKey(id, null))!;
             _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Text });
         }
         else

@@ -1,54 +1,35 @@
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Contract.Input;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
-using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>A call of changeTasks: what to do, and with which tasks.</summary>
-internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
+internal sealed record BulkRequest(Intent Intent, TaskFilter Filter)
 {
-    /// <summary>How many tasks a response names.</summary>
-    public const int MaxShown = 20;
+    /// <summary>The tasks that the request names, or null for all that match the filter.</summary>
+    public TaskId[]? Only { get; init; }
 
-    /// <summary>The memory that one task of list_ids needs, here and in the response.</summary>
-    private const int ListedBytes = 64;
-
-    public static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.MaxBytes / ListedBytes);
-
-    public static readonly ApiError TooMany = new(ApiCode.TooLarge, ActionRefusals.TooManyMatch(MaxListed));
-
-    public static readonly ApiError Edited =
-        new(ApiCode.Conflict, ActionRefusals.ChangedMeanwhile, ApiReason.ConcurrentChange);
-
-    public bool IsDryRun { get; init; }
-
-    /// <summary>The field task_ids: the only tasks that may change. Null for all that match the filter.</summary>
-    public Dictionary<TaskId, ListedTask>? Only { get; init; }
+    /// <summary>The sequences of the runs in run_ids, or null if the request does not have that field.</summary>
+    public ILookup<TaskId, long>? Runs { get; init; }
 
     /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can change.</summary>
     public bool ListsIds { get; init; }
 
+    public bool EndsAllPauses { get; init; }
+
     /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
     public long UntilMs { get; init; }
 
+    public Plan Plan => Intent.Plan;
+
     public TaskScan Scan(ITaskReader tasks) =>
-        Only is null ? new(tasks) { OnlyPeriodic = Filter.IsOnlyPeriodic } : new(tasks, [.. Only.Keys]);
+        Only is null ? new(tasks) { OnlyPeriodic = Filter.IsOnlyPeriodic } : new(tasks, Only);
 
-    /// <summary>A listed task that is gone needs no change.</summary>
-    public int CountGone(ITaskReader tasks) => Only?.Keys.Count(id => tasks.Find(id) is null) ?? 0;
-
-    /// <summary>Whether somebody has edited the task since the dry run that listed it.</summary>
-    public bool IsEdited(TaskRecord task) => Only is not null && !Only[task.Id].Describes(task);
+    /// <summary>A named task that is gone needs no change.</summary>
+    public int CountGone(ITaskReader tasks) => Only?.Count(id => tasks.Find(id) is null) ?? 0;
 }
 
-internal enum BulkAction
-{
-    Pause,
-    Resume,
-    Delete,
-    Retry,
-    Dismiss,
-}
+/// <summary>Error says why a change in bulk has stopped, and Draft is what its dry run has counted.</summary>
+internal sealed record BulkOutcome(ChangeTasksResponse Response, ApiError? Error, PlanDraft? Draft);

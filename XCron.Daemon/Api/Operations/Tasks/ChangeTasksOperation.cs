@@ -1,6 +1,8 @@
 using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
@@ -17,8 +19,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 {
     private const int MaxTags = 16;
 
-    /// <summary>A full task_ids fits at 80 bytes for each element, however small max_request_bytes is.</summary>
-    private const int MaxTaskIdsBytes = ApiLimits.MaxTaskIds * 80;
+    private static readonly string[] Actions = ["pause", "resume", "delete", "retry", "dismiss"];
 
     private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
         .Aggregate(new ObjectReader<Body>(), static (reader, field) => field.IsRepeated
@@ -27,11 +28,11 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         .CheckedText(
             new("action", FieldType.Text, FieldRefusals.Action)
             {
-                Choices = ["pause", "resume", "delete", "retry", "dismiss"],
+                Choices = Actions,
                 IsRequired = true,
             },
             TrySetAction)
-        .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
+        .WithIntent(static body => body.Intent)
         .Add(
             new("task_ids", FieldType.Array, FieldRefusals.TaskIds(ApiLimits.MaxTaskIds))
             {
@@ -39,6 +40,13 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
                 Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
             },
             ReadTaskIds)
+        .Add(
+            RunFilter.RunIdsField with { Doc = "For retry and dismiss: only these runs. Not with task_ids." },
+            static (ref json, table, field, body) => RunFilter.ReadRunIds(ref json, table, field, out body.Runs))
+        .Flag("all_tasks", "In place of a filter: every task.", static (body, value) => body.MeansAll = value)
+        .Flag(
+            "all_pauses", "For a resume by a filter: ends all pauses, although they differ and one has a note.",
+            static (body, value) => body.EndsAllPauses = value)
         .Flag(
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
             static (body, value) => body.ListsIds = value)
@@ -51,8 +59,8 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
                 && (body.UntilMs != 0 || json.Refuse(table, field)));
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
-        RequestRefusals.NoFilter(
-        string.Join(", ", TaskFilter.Fields.Select(static field => field.Name).Append("task_ids"))));
+        RequestRefusals.NoFilter(string.Join(
+            ", ", [.. TaskFilter.Fields.Select(static field => field.Name), "task_ids", "run_ids", "all_tasks"])));
 
     private static readonly ApiError NoDryRun = ApiError.BadRequest(RequestRefusals.IdsWithoutDryRun);
 
@@ -61,7 +69,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     public static FieldTable Fields => Reader.Fields;
 
-    public BodyRules Rules => new() { MaxBytes = Math.Max(settings.MaxRequestBytes, MaxTaskIdsBytes) };
+    public BodyRules Rules => PlanTokens.RulesOf(settings);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out BulkRequest? request)
     {
@@ -69,12 +77,16 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         TaskFilter? filter = null;
         var error = Reader.ReadDocument(body, read)
             ?? TaskFilter.Read(read.Filters, state.Time, out filter)
+            ?? read.Intent.ReadPlan()
             ?? RefuseCombination(read);
-        request = error is not null ? null : new BulkRequest(read.Action, filter!)
+        if (error is null && read.Listed.Count > 0)
+            read.Intent.Plan = new(read.Intent.Action, [.. read.Listed]);
+        request = error is not null ? null : new BulkRequest(read.Intent, filter!)
         {
-            IsDryRun = read.IsDryRun,
-            Only = read.Only,
+            Only = read.Named?.Distinct().ToArray(),
+            Runs = read.Runs?.ToLookup(static run => run.Task, static run => run.Sequence),
             ListsIds = read.ListsIds,
+            EndsAllPauses = read.EndsAllPauses,
             UntilMs = read.UntilMs,
         };
         return error;
@@ -82,13 +94,13 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkRequest request, ICaller caller)
     {
-        if (request.Action == BulkAction.Delete
+        if (request.Intent.Action == PlanAction.Delete
             && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
             return refusal;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
 
-        caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
+        caller.Audit?.Purpose = $"action {request.Intent.Action.ToString().ToLowerInvariant()}";
 
         // A family such as order/*/cancel can select fewer tasks than the same pattern would, which gets a warning.
         var family = request.Only is null ? request.Filter.InFamily : null;
@@ -104,29 +116,39 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     private async Task<ApiResult<ChangeTasksResponse>> ChangeAsync(BulkRequest request, ICaller caller)
     {
-        if (request.Action is BulkAction.Retry or BulkAction.Dismiss)
-        {
-            var repair = new BulkRepair(state, settings, new(state, budget, caller.Role), request);
-            return await repair.RunAsync(caller.Audit);
-        }
+        var (response, error, draft) = request.Intent.Action is PlanAction.Retry or PlanAction.Dismiss
+            ? await new BulkRepair(state, settings, new(state, budget, caller.Role), request).RunAsync(caller.Audit)
+            : await new BulkChange(state, settings, budget, request).RunAsync(caller.Audit);
+        if (request.ListsIds && draft!.IsTooLarge)
+            return new ApiError(ApiCode.TooLarge, ActionRefusals.TooManyMatch(Plan.MaxItems));
 
-        var change = new BulkChange(state, settings, budget, request);
-        var error = await change.RunAsync(caller.Audit);
-        return new(change.ToResponse(), error);
+        return new(
+            response with
+            {
+                Plan = request.ListsIds ? null : draft?.Token,
+                Preview = draft?.Preview,
+                TaskIds = request.ListsIds ? draft!.Elements : null,
+            },
+            error);
     }
 
     private static ApiError? RefuseCombination(Body body)
     {
-        var hasFilter = body.Only is not null || TaskFilter.Fields.Any(each => body.Filters[each.Name] is not null);
-        if (!hasFilter)
+        if (body.Named is null && !body.HasFilter)
             return NoFilter;
-        return body is { ListsIds: true, IsDryRun: false } ? NoDryRun : RefuseUntil(body);
+        if (body is { Runs: not null, Only: not null })
+            return ApiError.BadRequest(RequestRefusals.UseOnlyOne("task_ids", "run_ids"));
+        if (body is { Runs: not null, Intent.Action: not (PlanAction.Retry or PlanAction.Dismiss) })
+            return ApiError.BadRequest(RequestRefusals.RunIdsWithOtherAction);
+        if (body is { Listed.Count: > 0, Intent.Plan.IsWhole: true })
+            return ApiError.BadRequest(RequestRefusals.UseOnlyOne("plan", "list_ids"));
+        return body is { ListsIds: true, Intent.IsDryRun: false } ? NoDryRun : RefuseUntil(body);
     }
 
     private static ApiError? RefuseUntil(Body body) => body switch
     {
-        { UntilMs: 0 } or { Action: BulkAction.Dismiss } => null,
-        { Action: not BulkAction.Pause } => TakesNoUntil,
+        { UntilMs: 0 } or { Intent.Action: PlanAction.Dismiss } => null,
+        { Intent.Action: not PlanAction.Pause } => TakesNoUntil,
         _ when body.UntilMs > body.NowMs => null,
         _ => ApiError.BadRequest(ActionRefusals.PauseEndHasPassed(UnixTime.Format(body.UntilMs))),
     };
@@ -161,7 +183,6 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         return json.Error is null;
     }
 
-    /// <summary>If a task is listed twice, an element with a fingerprint wins over a bare id.</summary>
     private static bool ReadTaskIds(ref StrictJson json, FieldTable table, int field, Body body)
     {
         body.Only = [];
@@ -170,10 +191,11 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         {
             if (count > ApiLimits.MaxTaskIds)
                 json.Fail(ApiError.BadRequest(FieldRefusals.TooManyElements("task_ids", table.Expected(field))));
-            else if (!json.Scalar(out var text) || ListedTask.Parse(Encoding.UTF8.GetString(text.Span)) is not { } task)
+            else if (json.Scalar(out var text)
+                && PlanTokens.ReadElement(Encoding.UTF8.GetString(text.Span), body.Listed) is { } id)
+                body.Only.Add(id);
+            else
                 json.Refuse(table, field);
-            else if (task.Fingerprint is not null || !body.Only.ContainsKey(task.Id))
-                body.Only[task.Id] = task;
         }
 
         return json.Error is null;
@@ -181,27 +203,40 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     private static bool TrySetAction(Body body, string word)
     {
-        var index = Array.FindIndex(
-            Enum.GetNames<BulkAction>(), name => name.Equals(word, StringComparison.OrdinalIgnoreCase));
-        body.Action = (BulkAction)index;
-        return index >= 0;
+        if (!Actions.Contains(word, StringComparer.OrdinalIgnoreCase))
+            return false;
+        body.Intent.Action = Enum.Parse<PlanAction>(word, ignoreCase: true);
+        return true;
     }
 
     private sealed class Body
     {
         public long UntilMs;
+        public HashSet<(TaskId Task, long Sequence)>? Runs;
 
         public required long NowMs { get; init; }
 
         public QueryValues Filters { get; } = new(Fields);
 
-        public BulkAction Action { get; set; }
-
-        public bool IsDryRun { get; set; }
+        public Intent Intent { get; } = new(default);
 
         /// <summary>The tasks of task_ids, or null if the request does not have that field.</summary>
-        public Dictionary<TaskId, ListedTask>? Only { get; set; }
+        public List<TaskId>? Only { get; set; }
+
+        /// <summary>What the elements of task_ids say beyond their ids.</summary>
+        public List<PlanItem> Listed { get; } = [];
 
         public bool ListsIds { get; set; }
+
+        public bool EndsAllPauses { get; set; }
+
+        public bool MeansAll { get; set; }
+
+        public bool HasFilter => MeansAll || TaskFilter.Fields.Any(each => Filters[each.Name] is not null);
+
+        /// <summary>A plan without any filter stands for its tasks.</summary>
+        public IEnumerable<TaskId>? Named => Only
+            ?? Runs?.Select(static run => run.Task)
+            ?? (Intent.Plan.IsWhole && !HasFilter ? Intent.Plan.Tasks : null);
     }
 }

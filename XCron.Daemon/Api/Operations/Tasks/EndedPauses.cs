@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
@@ -9,23 +10,17 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// Counts the tasks of a bulk resume by who has paused them and why. A person who ends their own pause of a tenant then
 /// sees that one of its tasks was paused by somebody else.
 /// </summary>
-internal sealed class EndedPauses(bool listsIds)
+internal sealed class EndedPauses(StateAccess state, Intent intent)
 {
-    private const int MaxInWarning = 5;
+    private const int MaxDescribed = 5;
 
     private readonly Dictionary<EndedPause, Group> _groups = [];
+    private bool _hasNote;
 
-    /// <summary>Null unless the tasks have different pauses.</summary>
-    public Wording? Warning
-    {
-        get
-        {
-            if (_groups.Count < 2)
-                return null;
-            var notesFirst = ToList()!.OrderBy(static pause => pause.PauseNote is null).Take(MaxInWarning);
-            return ChangeWarnings.DifferentPauses(_groups.Count, Wording.Join(", ", "；", notesFirst.Select(Describe)));
-        }
-    }
+    public bool AreDifferent => _groups.Count > 1;
+
+    /// <summary>Whether a person must say which of the pauses end.</summary>
+    public bool NeedChoice => AreDifferent && _hasNote;
 
     /// <param name="task">As it was before the resume.</param>
     public void Add(TaskRecord task)
@@ -37,13 +32,16 @@ internal sealed class EndedPauses(bool listsIds)
             PauseNote = ResponseValue.OrNull(task.Pause?.Note ?? ""),
             PausedUntil = Moment.OrNull(task.Pause?.UntilMs ?? 0),
         };
-        if (_groups.Count >= BulkRequest.MaxShown && !_groups.ContainsKey(pause))
+        _hasNote |= pause.PauseNote is not null;
+        if (_groups.Count >= ApiLimits.MaxShownTasks && !_groups.ContainsKey(pause))
             pause = new();
+
+        var timeMs = task.Pause?.TimeMs ?? 0;
         if (!_groups.TryGetValue(pause, out var group))
-            _groups[pause] = group = new();
+            _groups[pause] = group = new(intent.NewDraft(state)) { TimeMs = timeMs };
         group.Count++;
-        if (listsIds)
-            group.Listed.Add(ListedTask.Of(task));
+        group.TimeMs = group.TimeMs == timeMs ? timeMs : 0;
+        group.Draft?.Count(task);
     }
 
     public List<EndedPause>? ToList() => _groups.Count == 0 ? null :
@@ -53,19 +51,27 @@ internal sealed class EndedPauses(bool listsIds)
            select one.Key with
            {
                Count = one.Value.Count,
-               TaskIds = listsIds ? one.Value.Listed.Select(static task => task.ToString()) : null,
+               PauseTime = Moment.OrNull(one.Value.TimeMs),
+               Plan = AreDifferent ? one.Value.Draft?.Token : null,
            },
     ];
 
-    private static Wording Describe(EndedPause pause) => ChangeWarnings.PausedBy(
-        pause.Count,
-        pause.PauseUser ?? pause.PausedBy ?? "?",
-        pause.PauseNote is { } note ? $" (\"{Shown.Text(note)}\")" : "");
+    /// <summary>The first few pauses, beginning with those that have a note.</summary>
+    public Wording Describe() => Wording.Join(
+        "; ",
+        "；",
+        _groups.OrderBy(static one => one.Key.PauseNote is null).Take(MaxDescribed).Select(static one =>
+            ChangeWarnings.PausedBy(
+                one.Value.Count,
+                one.Key.PauseUser ?? one.Key.PausedBy ?? "?",
+                one.Value.TimeMs == 0 ? "" : $", {UnixTime.Format(one.Value.TimeMs)}",
+                one.Key.PauseNote is { } note ? $", {Shown.Text(note)}" : "")));
 
-    private sealed class Group
+    private sealed record Group(PlanDraft? Draft)
     {
         public long Count { get; set; }
 
-        public List<ListedTask> Listed { get; } = [];
+        /// <summary>When all its tasks were paused. 0 if they were paused at different times.</summary>
+        public long TimeMs { get; set; }
     }
 }

@@ -102,7 +102,8 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             return new(resume);
 
         var anchorMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
-        var schedule = calendar?.Schedule ?? new ScheduleCache().Find(terms, anchorMs);
+        var schedule =
+            terms.Type == TaskType.OneShot ? null : calendar?.Schedule ?? new ScheduleCache().Find(terms, anchorMs);
         if (isPeriodicWithoutDue)
         {
             // A task may have been imported paused, with nothing left to do but an open run.

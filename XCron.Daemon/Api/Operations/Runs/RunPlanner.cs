@@ -1,26 +1,25 @@
 using Google.Protobuf;
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
-/// Repairs a list of scheduled times: for changeTasks, runFailed, and retryRun with all. Each time is judged just
-/// before its command is written, and the log checks that command again. So a call that ends halfway can be repeated.
-/// Use an instance only once.
+/// Plans and carries out every call about many runs: changeTasks, runFailed, and retryRun with all. A dry run and the
+/// real call take the same steps. Each time is judged just before its command is written, and the log checks that
+/// command again. So a call that ends halfway can be repeated. Use an instance only once.
 /// </summary>
 /// <param name="state">Finds the tasks, and proposes the commands.</param>
-/// <param name="judge">
-/// Gives the verdict on a time. The number says how many runs of the same task this pass has already decided to open.
-/// </param>
-/// <param name="count">Gets the final verdict on each time, once.</param>
-internal sealed class RepairLoop(
-    StateAccess state, Func<RepairCheck, RepairItem, int, RepairVerdict> judge, Action<RepairItem, RepairVerdict> count)
+/// <param name="intent">What the caller wants, and what it has agreed to.</param>
+/// <param name="audit">Gets the tasks that change, or null.</param>
+internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? audit = null)
 {
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
     private const int MaxAtOnce = 256;
@@ -37,12 +36,18 @@ internal sealed class RepairLoop(
     // Whether the first pass is over, so that every time that is judged now has waited.
     private bool _isPolling;
 
-    public bool IsDryRun { get; init; }
+    /// <summary>
+    /// Gives the verdict on a time. The number says for how many times of the same task this pass has already decided
+    /// to open a run or to write a dismissal.
+    /// </summary>
+    public required Func<RepairCheck, RepairItem, int, RepairVerdict> Judge { private get; init; }
 
     public bool WaitsForRoom { get; init; } = true;
 
-    /// <summary>The number of scheduled times that it has retried or dismissed.</summary>
-    public int Repaired { get; private set; }
+    public RunTally Tally { get; } = new(state) { Audit = intent.IsDryRun ? null : audit };
+
+    /// <summary>What a dry run has counted. Null in a real call.</summary>
+    public PlanDraft? Draft { get; } = intent.NewDraft(state);
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="items">The times of one task must be together, the oldest first.</param>
@@ -51,9 +56,10 @@ internal sealed class RepairLoop(
     {
         var error = await WriteAsync(items, cancellationToken);
         var idlePolls = 0;
-        while (error is null && _waiting.Count > 0 && idlePolls < MaxIdlePolls)
+        while (error is null && _waiting.Count > 0 && idlePolls <= MaxIdlePolls)
         {
-            await Task.Delay(PollInterval, state.Time, cancellationToken);
+            if (idlePolls > 0)
+                await Task.Delay(PollInterval, state.Time, cancellationToken);
             RepairItem[] again = [.. from one in _waiting orderby one.Item.Task.Value, one.Item.TimeMs select one.Item];
             _waiting.Clear();
             _isPolling = true;
@@ -63,16 +69,24 @@ internal sealed class RepairLoop(
         }
 
         // The times that still wait are counted with the reason for their wait.
-        _waiting.ForEach(one => count(one.Item, one.Why));
-        return error;
+        _waiting.ForEach(one => Tally.Count(one.Item, one.Why));
+        return error is null ? null : AfterEarlierWrites(error);
     }
+
+    /// <summary>Adds to an error how far the call has come.</summary>
+    public ApiError AfterEarlierWrites(ApiError error) => Tally.Runs == 0 || intent.IsDryRun
+        ? error
+        : error.AfterEarlierWrites() with
+        {
+            Text = ActionRefusals.SomeDone(Tally.Runs, intent.Action == PlanAction.Dismiss, error.Text),
+        };
 
     private async Task<ApiError?> WriteAsync(IEnumerable<RepairItem> items, CancellationToken cancellationToken)
     {
-        foreach (var some in Judge(items).Chunk(MaxAtOnce))
+        foreach (var some in FindCommands(items).Chunk(MaxAtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (IsDryRun)
+            if (intent.IsDryRun)
             {
                 Array.ForEach(some, one => CountOrWait(one.Item, one.Verdict));
                 continue;
@@ -102,7 +116,7 @@ internal sealed class RepairLoop(
         : await state.Replica.ProposeAsync(command.ToByteArray());
 
     /// <summary>Returns the times that have a command, for as many runs of each task as it has room for.</summary>
-    private IEnumerable<(RepairItem Item, RepairVerdict Verdict)> Judge(IEnumerable<RepairItem> items)
+    private IEnumerable<(RepairItem Item, RepairVerdict Verdict)> FindCommands(IEnumerable<RepairItem> items)
     {
         var check = default(RepairCheck);
         var opening = 0;
@@ -121,7 +135,7 @@ internal sealed class RepairLoop(
                 continue;
             }
 
-            opening += verdict.Outcome == RepairOutcome.Opens ? 1 : 0;
+            opening += verdict.Outcome == RepairOutcome.Hastens ? 0 : 1;
             yield return (item, verdict);
         }
     }
@@ -135,7 +149,38 @@ internal sealed class RepairLoop(
         // A time that has waited is judged again only when its task has room.
         if (_isPolling && item.NeedsRoom && !check.HasRoom(item.TimeMs, opening))
             return Refusal(item, ResultCode.TooManyRuns);
-        return judge(check, item, opening);
+
+        // A dismissal is for one revision of its task, so a second one waits until the first is applied.
+        if (intent is { Action: PlanAction.Dismiss, IsDryRun: false } && opening > 0)
+            return Refusal(item, ResultCode.Changed);
+        return WithinPlan(check.Account, item, Judge(check, item, opening));
+    }
+
+    /// <summary>A dry run counts the times that a verdict would touch. A real call touches only those.</summary>
+    private RepairVerdict WithinPlan(TaskAccount account, RepairItem item, RepairVerdict verdict)
+    {
+        var task = account.Task;
+        var touches = verdict.Command is not null || verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
+        if (!touches)
+        {
+            if (RunTally.ReasonOf(verdict.Outcome) is { } reason)
+                Draft?.Show(task, account.At(item.TimeMs), reason);
+            return verdict;
+        }
+
+        if (intent.Plan.IsEdited(task))
+            return new(RepairOutcome.Refused) { Error = Plan.Edited };
+
+        // One command dismisses all its times, so all are left out if the person has not seen one of them.
+        var times = verdict.Times ?? [account.At(item.TimeMs)];
+
+        // The warnings of a dismissal come and go with the attempts of its run, so they do not count.
+        var warnings = intent.Action == PlanAction.Dismiss ? 0 : verdict.Warnings.Count;
+        if (!times.All(time => intent.Plan.Allows(task.Id, time, warnings)) || !intent.Plan.Allows(task.Id))
+            return new(RepairOutcome.NotPlanned) { Runs = verdict.Runs };
+
+        Draft?.Count(task, times, warnings);
+        return verdict;
     }
 
     private RepairVerdict AsApplied(RepairItem item, RepairVerdict verdict, ApplyResult result)
@@ -157,18 +202,14 @@ internal sealed class RepairLoop(
     {
         var lacksRoom = verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
         var canWait = WaitsForRoom && (lacksRoom || verdict.Code == ResultCode.Changed) && _waiting.Count < MaxWaiting;
-        if (canWait && !IsDryRun)
+        if (canWait && !intent.IsDryRun)
         {
             _waiting.Add((item, verdict));
             return;
         }
 
         // A dry run assumes that the real call would get room by waiting.
-        if (canWait)
-            verdict = new(RepairOutcome.Opens);
-        if (verdict.Outcome is RepairOutcome.Opens or RepairOutcome.Hastens or RepairOutcome.Dismisses)
-            Repaired++;
-        count(item, verdict);
+        Tally.Count(item, canWait ? verdict with { Outcome = RepairOutcome.Opens, Error = null } : verdict);
     }
 }
 
