@@ -339,6 +339,14 @@ internal sealed class ApiClientTests
             return;
         }
 
+        if (path[^1] == "runTask"
+            && await JsonNode.ParseAsync(context.Request.Body) is JsonObject body && body.ContainsKey("dry_run"))
+        {
+            var plan = new ChangeResponse { TaskId = "7", Running = false, Plan = "token" };
+            await ResponseWriter.DataAsync(context, id, plan);
+            return;
+        }
+
         if (path[1] != "deaf")
             await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
         if (context.Request.Headers.ProxyAuthorization is [{ } login])

@@ -74,7 +74,7 @@ internal sealed class OutstandingCommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That((asked.Exit, script.Exit), Is.EqualTo((1, 0)));
-        Assert.That(asked.Errors, Does.Contain("Start a run for now anyway?").And.Contain("not confirmed"));
+        Assert.That(asked.Errors, Does.Contain("Run shop/failing anyway?").And.Contain("not confirmed"));
         Assert.That(script.Errors, Does.Contain("xcron retry shop/failing"));
     }
 }

@@ -56,7 +56,7 @@ internal sealed class OwnBodyCommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(tried.Json.GetProperty("text").GetString(), Is.EqualTo("@m=7"));
-        Assert.That(refused.Errors, Does.Contain("with the text \"@m=7\"?").And.Contain("no scheduled run"));
+        Assert.That(refused.Errors, Does.Contain("with the text \"@m=7\" anyway?").And.Contain("no scheduled run"));
         Assert.That(retry.Output, Does.Contain("with its own body"), retry.Errors);
         Assert.That(BodiesOf(id), Is.EqualTo(["{}", "@m=7", "@m=7"]));
     }

@@ -89,7 +89,7 @@ internal sealed class QuestionTests : SharedNode
 
         var outcome = await YesAfter(() => EditAsync("run/a")).RunAsync("run", "run/a", "--at", "2024-02-29 09:00");
 
-        AssertOutdated(outcome, "run/a");
+        Assert.That((outcome.Exit, outcome.Errors.Contains("the task was edited")), Is.EqualTo((1, true)));
         Assert.That((await CallAsync("listRuns?name=run/a")).GetProperty("runs").GetArrayLength(), Is.Zero);
     }
 

@@ -24,7 +24,7 @@ internal sealed class RepairCommandTests : CommandFixture
         [
             (["retry", id, "--yes"], 1), (["retry", id, "--all", "--yes"], 0), (["run", id, "--again", "--yes"], 1),
             (["retry", run], 2), (["retry", id, "--at", Later], 2), (["run", run, "--again"], 2),
-            (["run", id, "--at", Later], 2), (["run", id, "--at", Later, "--again"], 2),
+            (["run", id, "--at", Later], 1), (["run", id, "--at", Later, "--again"], 2),
         ];
         foreach (var (command, exit) in refusals)
             Assert.That((await Pipe.RunAsync(command)).Exit, Is.EqualTo(exit), string.Join(' ', command));
@@ -111,7 +111,8 @@ internal sealed class RepairCommandTests : CommandFixture
         Assert.That(outcome.Output, Does.Match("2020-02-29 .* left out"));
         Assert.That(
             outcome.Lines[^1],
-            Is.EqualTo("Started 18 runs of month. Not started, because they have changed meanwhile: 1."));
+            Is.EqualTo("Started 18 runs of month. Left out, and still unresolved: 1. "
+                + "Not started, because they have changed meanwhile: 1."));
         Assert.That(SentOf(id).Skip(runs.Count + 1), Is.EqualTo(runs[..^1]));
     }
 

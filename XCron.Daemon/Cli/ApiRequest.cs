@@ -64,13 +64,16 @@ internal sealed record ApiRequest(string Call)
         IsRepeatable = isRepeatable,
     };
 
-    /// <summary>The same POST with a note. Except in an import, its body is an object with fields.</summary>
-    public ApiRequest With(string note)
+    /// <summary>The same POST with a note.</summary>
+    public ApiRequest With(string note) => Call == "import"
+        ? this with { Query = [.. Query, ("note", note)] }
+        : With("note", JsonValue.Create(note).ToJsonString());
+
+    /// <summary>Adds a field, whose JSON stays as it is, to a body that has a field already.</summary>
+    public ApiRequest With(string field, string json)
     {
-        if (Call == "import")
-            return this with { Query = [.. Query, ("note", note)] };
-        // The note becomes the first field: {"note":"...", replaces the opening brace of the body.
-        ReadOnlyMemory<byte> start = Encoding.UTF8.GetBytes($"{{\"note\":{JsonValue.Create(note).ToJsonString()},");
+        // It becomes the first field: {"note":"...", replaces the opening brace of the body.
+        ReadOnlyMemory<byte> start = Encoding.UTF8.GetBytes($"{{\"{field}\":{json},");
         return this with
         {
             Body = () => Body!().Select(static (piece, index) => index == 0 ? piece[1..] : piece).Prepend(start),

@@ -135,8 +135,6 @@ internal static class Words
         $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Times.WithOffset(time.ScheduledTime)}";
 
     /// <summary>What follows the name of a run that is sent again.</summary>
-    public static string WithBody(RunResponse? run) => run is { OwnBody: true } ? " with its own body" : "";
-
     /// <summary>The key or the address, which the node knows, and the user, which the client claims.</summary>
     public static string Who(string? by, string? user) => user is null ? by ?? "" : $"{by} (claims {user})";
 

@@ -22,6 +22,9 @@ internal sealed class ChangeCommand(string verb)
     private static readonly Option<string> For =
         Options.Text("--for", "DURATION", "Resume by itself after this, such as 2h");
 
+    private static readonly Option<bool> AllPauses =
+        Options.Switch("--all-pauses", "With filters and --yes: also end pauses that differ and have a note");
+
     public static readonly CliCommand Pause = new ChangeCommand("pause").Define(
         "Stop tasks from starting new runs",
         "Retries wait, but an attempt in progress goes on. To stop a whole queue, use \"xcron queue pause\".",
@@ -32,7 +35,8 @@ internal sealed class ChangeCommand(string verb)
     public static readonly CliCommand Resume = new ChangeCommand("resume").Define(
         "End the pause of tasks",
         "The option misfire of each task decides about the runs of the pause. A task in order sends them all.",
-        "--prefix pay/ --dry-run");
+        "--prefix pay/ --dry-run",
+        AllPauses);
 
     public static readonly CliCommand Delete = new ChangeCommand("delete").Define(
         "Delete tasks", "It asks first. \"xcron history\" still shows their runs.", "--tag env:test --yes");
@@ -95,29 +99,26 @@ internal sealed class ChangeCommand(string verb)
 
     private async Task<ChangeTasksResponse> ChangeMatchingAsync(Invocation cli, Moment? until)
     {
-        var calls = new BulkCalls(cli, verb, until);
-        var filters = TaskFilters.Body(cli);
-
-        // Only the tasks that the user has seen may be changed. So before a question, the node lists their ids.
-        var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
-        var plan = listed ?? await calls.SendAsync(filters, isDryRun: true);
+        var fields = TaskFilters.Body(cli);
+        if (verb == "resume" && cli.Get(AllPauses))
+            fields["all_pauses"] = true;
+        var request = Plans.OfBulk(verb, fields, until);
+        var plan = (await cli.Api.PlanAsync<ChangeTasksResponse>(request)).Data;
         if (plan.Changed == 0 || cli.IsDryRun)
         {
             Say(cli, $"{(plan.Changed == 0 ? $"No task to {verb}" : $"Would {verb} {Count(plan)}")}{Unchanged(plan)}.");
             foreach (var line in LinesOf(cli, plan))
                 Say(cli, line);
-            return plan with { DryRun = cli.IsDryRun, TaskIds = null };
+            return AsResult(cli, plan);
         }
 
         foreach (var line in LinesOf(cli, plan))
             cli.Terminal.Note(line);
-        await cli.ConfirmAsync($"{Verb} {Count(plan)}?");
-        var done = listed is null ? await calls.SendAsync(filters, isDryRun: false) : await calls.ChangeAsync(listed);
+        var pauses = plan.Pauses is { Count: > 1 } different ? $", and end {different.Count} different pauses" : "";
+        var done = await cli.AskAndChangeAsync(request, plan, $"{Verb} {Count(plan)}{pauses}?");
         Say(cli, $"{Verb}d {Count(done)}{Unchanged(done)}.");
         if (done.RunsNow > 0)
             Say(cli, StartsNow(done));
-        if (listed is not null)
-            await calls.WarnOfOthersAsync(filters, listed);
         return done;
     }
 
@@ -129,15 +130,7 @@ internal sealed class ChangeCommand(string verb)
             tasks.Add((await cli.Api.FindTaskAsync(name)).Data);
         tasks = [.. tasks.DistinctBy(task => task.TaskId)];
         if (verb == "delete")
-            tasks = FollowersFirst(tasks);
-
-        // Stays null unless the user is asked. After a question, a task is deleted only if it has not changed since.
-        Dictionary<string, string>? shown = null;
-        if (verb == "delete" && !cli.IsDryRun && cli.Asks)
-        {
-            shown = await new BulkCalls(cli, verb).ListAsync(tasks);
-            await cli.ConfirmAsync($"Delete {(tasks is [var only] ? only.Label : Words.Count(tasks.Count, "task"))}?");
-        }
+            return await DeleteAsync(cli, tasks);
 
         var changed = new List<MatchedTask>();
         var refused = new List<MatchedTask>();
@@ -146,10 +139,7 @@ internal sealed class ChangeCommand(string verb)
             var match = new MatchedTask { TaskId = task.TaskId, Name = task.Text("name") };
             try
             {
-                var done = await (shown is null
-                    ? ChangeOneAsync(cli, task, match, until)
-                    : DeleteShownAsync(cli, task, match, shown));
-                if (done is not null)
+                if (await ChangeOneAsync(cli, task, match, until) is { } done)
                     changed.Add(done);
             }
             catch (CommandException error) when (!error.IsTemporary)
@@ -170,56 +160,47 @@ internal sealed class ChangeCommand(string verb)
         };
     }
 
-    /// <summary>A task can be deleted only after those that follow or need it. Otherwise the order stays.</summary>
-    private static List<TaskResponse> FollowersFirst(List<TaskResponse> tasks)
+    private async Task<ChangeTasksResponse> DeleteAsync(Invocation cli, List<TaskResponse> tasks)
     {
-        var ordered = new List<TaskResponse>();
-        var left = tasks;
-        while (left.Count > 0)
+        var request = Plans.OfBulk(verb, Only(tasks));
+        var plan = (await cli.Api.PlanAsync<ChangeTasksResponse>(request)).Data;
+        var what = plan.Tasks is [var only] ? only.Name ?? only.TaskId : Count(plan);
+        var done = cli.IsDryRun || plan.Changed == 0
+            ? AsResult(cli, plan)
+            : await cli.AskAndChangeAsync(request, plan, $"Delete {what}?");
+        foreach (var task in tasks.IntersectBy(done.Tasks.Select(static one => one.TaskId), static one => one.TaskId))
         {
-            var awaited = left.SelectMany(task => task.Needs.Append(task.Predecessor)).ToHashSet();
-            var free = left.FindAll(task => !awaited.Contains(task.TaskId) && !awaited.Contains(task.Label));
-
-            // The tasks were read one after another, so changes in between can make them look like a cycle.
-            ordered.AddRange(free.Count > 0 ? free : left);
-            left = [.. left.ExceptBy(ordered.Select(task => task.TaskId), task => task.TaskId)];
+            var running = task.State == "running" ? " A run is still in progress." : "";
+            Say(cli, cli.IsDryRun ? $"Would delete {task.Label}." : $"Deleted {task.Label}.{running}");
         }
 
-        return ordered;
+        if (done.Changed > done.Tasks.Count)
+            Say(cli, $"And {Words.Number(done.Changed - done.Tasks.Count)} more.");
+        if (done.Unchanged > 0)
+            cli.Terminal.Warn($"deleted or replaced by somebody else meanwhile: {Words.Count(done.Unchanged, "task")}");
+        return done;
     }
 
-    /// <summary>Deletes a task only if it is still as it was when the question came.</summary>
-    /// <param name="match">What to return if it is deleted.</param>
-    /// <param name="shown">
-    /// By id, the element of task_ids that a dry run has returned before the question. It names the task as it was
-    /// then, so the node refuses it after an edit. An element is missing if the dry run refused the task. The command
-    /// then compares the task by itself.
-    /// </param>
-    private async Task<MatchedTask?> DeleteShownAsync(
-        Invocation cli, TaskResponse task, MatchedTask match, Dictionary<string, string> shown)
+    private static JsonObject Only(IEnumerable<TaskResponse> tasks) =>
+        new() { ["task_ids"] = new JsonArray([.. tasks.Select(static task => (JsonNode)task.TaskId)]) };
+
+    /// <summary>For --json, without the tokens, which can be large.</summary>
+    private static ChangeTasksResponse AsResult(Invocation cli, ChangeTasksResponse plan) => plan with
     {
-        if (!shown.TryGetValue(task.TaskId, out var element))
-            return await cli.Api.IsUnchangedAsync(task) ? await ChangeOneAsync(cli, task, match) : throw Stale();
-
-        var isRunning = (await cli.Api.FindByIdAsync(task.TaskId) ?? throw Stale()).Data.State == "running";
-        if ((await new BulkCalls(cli, verb).ChangeAsync([element])).Errors is [var refused])
-            throw new CommandException(ExitCode.Failed, refused.Message!.English);
-        SayDone(cli, task, isRunning, match);
-        return match;
-
-        static CommandException Stale() => new(
-            ExitCode.Failed, "the task was edited, replaced or deleted while the question was open; nothing was done");
-    }
+        DryRun = cli.IsDryRun,
+        Plan = null,
+        Pauses = plan.Pauses?.Select(static pause => pause with { Plan = null }).ToList(),
+    };
 
     /// <returns>The match with what the change causes, or null if the task needed no change.</returns>
     private async Task<MatchedTask?> ChangeOneAsync(
-        Invocation cli, TaskResponse task, MatchedTask match, Moment? until = null)
+        Invocation cli, TaskResponse task, MatchedTask match, Moment? until)
     {
-        // Pausing a paused task still changes something in three cases: it replaces the pause of a restore, it replaces
-        // the end of a pause, or it stops a running backfill.
-        var isPauseRedundant = task is { Paused: true, PausedBy: not TaskWords.PausedByRestore, PausedUntil: null }
-            && task.Backfill?.State != BackfillWords.Running;
-        if ((verb == "pause" && isPauseRedundant) || (verb == "resume" && !task.Paused))
+        var plan = (await cli.Api.PlanAsync<ChangeTasksResponse>(
+            Plans.OfBulk(verb, Only([task]), until) with { IsQuiet = !cli.IsDryRun })).Data;
+
+        // A task that can have no pause goes on to pauseTask, whose refusal says why.
+        if (plan.Changed == 0 && (verb == "resume" || task.Paused))
         {
             if (until is not null)
                 throw new CommandException(ExitCode.Failed, "it is already paused without an end, and that stays so");
@@ -231,9 +212,7 @@ internal sealed class ChangeCommand(string verb)
 
         if (cli.IsDryRun)
         {
-            var calls = new BulkCalls(cli, verb);
-            var plan = verb == "resume" ? await calls.ListAsync(BulkCalls.Only([task.TaskId])) : null;
-            match = plan?.Tasks is [var listed, ..] ? listed : match;
+            match = plan.Tasks is [var listed] ? listed : match;
             Say(cli, $"Would {verb} {task.Label}.{EffectOf(cli, match)}");
             return match;
         }
@@ -244,12 +223,10 @@ internal sealed class ChangeCommand(string verb)
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post($"{verb}Task", body, isRepeatable: verb == "pause"));
         match = match with { Missed = reply.Data.Missed, RunsNow = reply.Data.RunsNow };
-        SayDone(cli, task, reply.Data.Running && match.RunsNow is null, match);
+        var running = reply.Data.Running && match.RunsNow is null ? " A run is still in progress." : "";
+        Say(cli, $"{Verb}d {task.Label}.{running}{EffectOf(cli, match)}");
         return match;
     }
-
-    private void SayDone(Invocation cli, TaskResponse task, bool isRunning, MatchedTask match) =>
-        Say(cli, $"{Verb}d {task.Label}.{(isRunning ? " A run is still in progress." : "")}{EffectOf(cli, match)}");
 
     private static string EffectOf(Invocation cli, MatchedTask resumed) =>
         (resumed.RunsNow is { } time ? $" The run for {cli.Times.WithOffset(time)} starts at once." : "")

@@ -6,7 +6,6 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class DismissCommand
 {
     private const int MaxListed = 10;
-    private const int MaxSteps = 200;
 
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id", isOptional: true);
 
@@ -61,49 +60,31 @@ internal static class DismissCommand
         until = dates.GetEnd(Until, isIncluded: true);
         dates.ShowInZone();
 
-        var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];
-        var isTimeGiven = at is not null || until is not null;
-        var time = at ?? until ?? FindBlockingTime(cli, task, steps) ?? await FindOnlyAsync(cli, task);
+        var first = cli.Get(Chain) ? await TaskDates.FindFirstAsync(cli.Api, task) : task;
+        var time = at ?? until ?? await FindBlockingTimeAsync(cli, task, first) ?? await FindOnlyAsync(cli, task);
 
         // The field followers of dismissRun: what becomes of this time in the later steps.
-        var followers = steps.Count > 1 ? "dismiss" : cli.Get(Continue) ? "run" : null;
-        var dismissal = new Dismissal(cli, steps, time, isUntil: until is not null, followers);
-        if (cli.IsDryRun)
-            return await dismissal.PreviewAsync(cli.Get(Skip));
-        if (!isTimeGiven)
-            await cli.ConfirmAsync(task, $"Dismiss {dismissal.What}?");
-        return await dismissal.DismissAsync(cli.Get(Skip));
-    }
-
-    /// <summary>Each step comes after its predecessor.</summary>
-    private static async Task<List<TaskResponse>> FindStepsAsync(ApiClient api, TaskResponse task)
-    {
-        List<TaskResponse> steps = [await TaskDates.FindFirstAsync(api, task)];
-        for (var index = 0; index < steps.Count; index++)
-        {
-            foreach (var id in steps[index].Followers ?? [])
-            {
-                if (await api.FindByIdAsync(id) is { } follower)
-                    steps.Add(follower.Data);
-                if (steps.Count > MaxSteps)
-                    throw CommandException.Usage($"the chain has more than {MaxSteps} steps, the limit of --chain");
-            }
-        }
-
-        return steps;
+        var followers = cli.Get(Chain) && first.Followers is not null ? "dismiss" : cli.Get(Continue) ? "run" : null;
+        return await new Dismissal(cli, first, time, isUntil: until is not null, followers)
+            .RunAsync(cli.Get(Skip), asks: at is null && until is null);
     }
 
     /// <summary>
     /// The time that blocks the task, or null. Throws if that time belongs to a task that the person has not named,
     /// because a dismissal cannot be undone.
     /// </summary>
-    private static Moment? FindBlockingTime(Invocation cli, TaskResponse task, List<TaskResponse> steps)
+    /// <param name="first">The task, or with --chain the first step of its chain.</param>
+    private static async Task<Moment?> FindBlockingTimeAsync(Invocation cli, TaskResponse task, TaskResponse first)
     {
         if (Holdup.Of(task) is not { } holdup)
             return null;
-        if (!steps.Exists(step => step.TaskId == holdup.Root.TaskId))
-            throw holdup.Refuse($"{task.Label} waits for another task; name that task, or use --at or --until");
-        return holdup.Root.ScheduledTime;
+
+        var holder = (await cli.Api.FindByIdAsync(holdup.Root.TaskId ?? ""))?.Data;
+        if (holder is not null && cli.Get(Chain))
+            holder = await TaskDates.FindFirstAsync(cli.Api, holder);
+        return holder?.TaskId == first.TaskId
+            ? holdup.Root.ScheduledTime
+            : throw holdup.Refuse($"{task.Label} waits for another task; name that task, or use --at or --until");
     }
 
     /// <summary>The time that is meant without --at and --until. Throws if there is none, or more than one.</summary>

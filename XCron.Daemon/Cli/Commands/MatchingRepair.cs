@@ -31,27 +31,18 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync()
     {
-        var filters = TaskFilters.Body(cli);
-        var runState = (string?)filters["state"] == TaskWords.Retrying ? TaskWords.Retrying : null;
-        var calls = new BulkCalls(cli, action, until) { RunState = runState };
-        var plan = await calls.SendAsync(filters, isDryRun: true, listsIds: cli.Asks && !cli.IsDryRun);
+        var request = Plans.OfBulk(action, TaskFilters.Body(cli), until);
+        var plan = (await cli.Api.PlanAsync<ChangeTasksResponse>(request)).Data;
         foreach (var task in plan.Tasks.Take(MaxNamed))
             cli.Terminal.Note($"  {task.Name ?? task.TaskId}  {task.Error}".TrimEnd());
         if (plan.Changed > MaxNamed)
             cli.Terminal.Note($"  and {Words.Number(plan.Changed - MaxNamed)} more");
 
-        var what = $"the unresolved runs of {Words.Count(plan.Changed, "task")}";
+        var what = $"{Words.Count(plan.Runs ?? 0, "unresolved run")} of {Words.Count(plan.Changed, "task")}";
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {action} {what}.", JsonOf(plan));
-        if (plan.Changed == 0)
-            return Report(plan);
-
-        await cli.ConfirmAsync($"{(Retries ? "Retry" : "Dismiss")} {what}?");
-
-        // With --yes, the dry run has listed no ids, so the filters are sent again.
-        if (plan.TaskIds is null)
-            return Report(await calls.SendAsync(filters, isDryRun: false));
-        return Report(await calls.ChangeAsync(plan));
+        var question = $"{(Retries ? "Retry" : "Dismiss")} {what}?";
+        return Report(plan.Changed == 0 ? plan : await cli.AskAndChangeAsync(request, plan, question));
     }
 
     /// <summary>

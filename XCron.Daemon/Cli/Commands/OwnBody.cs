@@ -52,8 +52,4 @@ internal sealed record OwnBody(string Field, string Json)
     /// <summary>Such as: the body {"merchant":7}. A terminal gets only the beginning of a long one.</summary>
     public string Describe(Invocation cli) =>
         $"the {Field} {(cli.Terminal.Width is null ? Json : Cells.Fit(Json, MaxShownCells))}";
-
-    /// <summary>The JSON of runTask.</summary>
-    public string ToRequest(string taskId, bool isDryRun) =>
-        $$"""{"task_id":"{{taskId}}","{{Field}}":{{Json}}{{(isDryRun ? ",\"dry_run\":true" : "")}}}""";
 }

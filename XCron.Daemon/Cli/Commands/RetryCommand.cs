@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.StatusMessages;
 
@@ -74,10 +75,10 @@ internal static class RetryCommand
         // The run to retry is, in this order: the one that the user has named; with in_order or retry.for, one that
         // waits for its next attempt; the one that the node names in next_repair.
         if ((named?.Data.ScheduledTime ?? at) is { } time)
-            return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
+            return await RepairAsync(cli, task, time, named?.Data.RunId);
         if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true } or { Paused: true })
             && await FindRetryingAsync(cli, task) is { } open)
-            return await RepairAsync(cli, task, new(task.TaskId, open.ScheduledTime) { RunId = open.RunId });
+            return await RepairAsync(cli, task, open.ScheduledTime, open.RunId);
 
         if (task is { NextRepair: null, NextAttemptTime: { } attempt })
         {
@@ -100,72 +101,41 @@ internal static class RetryCommand
         };
         if (next.TaskId != task.TaskId)
             task = await FindHolderAsync(cli, task, next);
-        return await RepairAsync(cli, task, new(task.TaskId, next.ScheduledTime) { UnlessSettled = true });
+        return await RepairAsync(cli, task, next.ScheduledTime, runId: null, unlessSettled: true);
     }
 
     private static string DismissAdvice(TaskResponse task) =>
         $"To end its failure without a run: xcron dismiss {task.Label}";
 
-    /// <summary>
-    /// Finds the task that blocks this one. A paused task is refused: somebody else may have paused it to do its work
-    /// by hand. So is a task whose run is under way, because there is nothing to retry.
-    /// </summary>
+    /// <summary>Finds the task that blocks this one. Nobody has named it, so the node must advise its retry.</summary>
     private static async Task<TaskResponse> FindHolderAsync(Invocation cli, TaskResponse task, TaskTime next)
     {
-        var holder = (await cli.Api.FindByIdAsync(next.TaskId ?? ""))?.Data;
-        if (holder is null or { Paused: true } || next.Cause is RunCauses.Running or RunCauses.Queue)
+        var isAdvised = next.Next?.Action == NextActions.Retry
+            || next.Actions?.Any(static one => one.Action == OtherActions.TryNow) == true;
+        if (!isAdvised || await cli.Api.FindByIdAsync(next.TaskId!) is not { } holder)
             throw new Holdup(next).Refuse($"{task.Label} waits for another task; nothing was sent");
         cli.Terminal.Note($"{task.Label} waits for {cli.NameOf(next)}.");
-        return holder;
+        return holder.Data;
     }
 
-    private static Task<int> RepairAsync(Invocation cli, TaskResponse task, RepairRequest request) =>
-        Holdup.ExplainAsync(cli, task, () => SendAsync(cli, task, request));
-
-    private static async Task<int> SendAsync(Invocation cli, TaskResponse task, RepairRequest request)
+    /// <param name="runId">Null for whichever run the time has.</param>
+    private static Task<int> RepairAsync(
+        Invocation cli, TaskResponse task, Moment time, string? runId, bool unlessSettled = false)
     {
-        var reply = await PlanAsync(cli, request);
-        var plan = reply.Data;
-        var time = reply.Data.ScheduledTime!.Value;
-        var what = $"{task.Label} for {cli.Times.WithOffset(time)}";
-
-        // Existing means that the run which the request asks for is already there, so nothing needs to be sent.
-        if (plan.Existing)
+        var body = runId is null
+            ? new JsonObject { ["task_id"] = task.TaskId, ["scheduled_time"] = UnixTime.Format(time.UnixMs) }
+            : new JsonObject { ["run_id"] = runId };
+        if (unlessSettled)
+            body["unless_settled"] = true;
+        var request = ApiRequest.Post("retryRun", body, isRepeatable: true);
+        return Holdup.ExplainAsync(cli, task, async () =>
         {
-            return cli.IsDryRun
-                ? cli.ReportDryRun($"Would start nothing: {what} already has a run.", request.ToBody())
-                : await RunCommand.ReportAsync(cli, task, what, reply, plan.Settled ? null : Advice);
-        }
-
-        // The dry run has said what the time needs: a retry of its run, or a make-up, which has no run id yet.
-        var runId = plan.Repair == RepairWords.Retry ? plan.RunId : null;
-        var run = runId is null ? null : (await cli.Api.FindRunAsync(plan.TaskId, runId, time))?.Data;
-        what += Words.WithBody(run);
-        if (CautionMessages.OfWork(run?.Work) is { } caution)
-            cli.Terminal.Warn($"{caution} It gets the same run id again.");
-
-        // If the time was unsettled in the dry run, the node must refuse it if it has been settled since. If it was
-        // already settled then, the person is asking for it all the same.
-        request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
-        if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would {(runId is null ? "send" : "retry")} {what}.", request.ToBody());
-        // After a warning, ask. A script cannot answer, so it would fail here. It is let through if the time is owed.
-        if (plan.Warnings?.Any() == true && (!plan.Owed || cli.Terminal.CanAsk))
-            await cli.ConfirmAsync(task, $"Send {what} anyway?");
-        return await RunCommand.ReportAsync(cli, task, what, await request.SendAsync(cli.Api), Advice);
-    }
-
-    /// <summary>Only the node knows whether a time that is ahead of this machine's clock has a run.</summary>
-    private static async Task<ApiReply<ChangeResponse>> PlanAsync(Invocation cli, RepairRequest request)
-    {
-        try
-        {
-            return await request.PlanAsync(cli.Api);
-        }
-        catch (ApiException error) when (
-            !error.IsTemporary && cli.Get(At) is not null && request.Time.UnixMs > cli.Times.Now.UnixMs)
-        {
-            throw CommandException.Usage($"--at is {cli.Times.Full(request.Time)}; must be in the past");
-        }
+            var plan = await cli.Api.PlanAsync<ChangeResponse>(request);
+            var keepsRun = plan.Data.Repair == RepairWords.Retry;
+            if (keepsRun && CautionMessages.OfWork(plan.Data.Preview!.Runs[0].Work) is { } caution)
+                cli.Terminal.Warn($"{caution} It gets the same run id again.");
+            var wanted = new WantedRun(request, body, keepsRun ? "retry" : "send", task.Label, Advice);
+            return await RunCommand.SendAsync(cli, task, wanted, plan);
+        });
     }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
 
@@ -54,98 +53,63 @@ internal static class RunCommand
         var dates = await TaskDates.OfAsync(cli, task, At);
         at = await dates.GetRunAsync(At, task);
         dates.ShowInZone();
-        return await Holdup.ExplainAsync(
-            cli, task, () => own is null ? StartAsync(cli, task, named, at) : StartWithOwnBodyAsync(cli, task, own));
+        return await Holdup.ExplainAsync(cli, task, () => StartAsync(cli, task, named?.Data.RunId, at, own));
     }
 
-    private static async Task<int> StartWithOwnBodyAsync(Invocation cli, TaskResponse task, OwnBody own)
-    {
-        if (!task.IsManual && (task.Outstanding > 0 || task.OpenFailure is not null || task.Followers?.Any() == true))
-            cli.Terminal.Note("A run with its own body replaces no scheduled run, and starts no followers.");
-        var what = $"{task.Label} with {own.Describe(cli)}";
-        var request = own.ToRequest(task.TaskId, cli.IsDryRun);
-        if (cli.IsDryRun)
-        {
-            if (cli.IsJson)
-                cli.Terminal.Json(request);
-            else
-                cli.Terminal.Line($"Would run {what}.");
-            return ExitCode.Ok;
-        }
-
-        await CheckFailureAsync(cli, task, $"Start a run for now anyway, with {own.Describe(cli)}?");
-        var reply = await cli.Api.SendAsync<ChangeResponse>(
-            ApiRequest.Post("runTask", Encoding.UTF8.GetBytes(request), isRepeatable: false));
-        return await ReportAsync(cli, task, what, reply, advice: null);
-    }
-
-    /// <summary>
-    /// Starts one of three runs: with --again, the repetition of an earlier run; else with --at, the run of that time;
-    /// else a run for now. First it asks about whatever could do work twice.
-    /// </summary>
-    /// <param name="named">The run whose id was the argument, or null.</param>
-    /// <param name="at">The value of --at, or null.</param>
+    /// <param name="runId">The run to repeat, if its id was the argument.</param>
     private static async Task<int> StartAsync(
-        Invocation cli, TaskResponse task, ApiReply<TaskRunResponse>? named, Moment? at)
+        Invocation cli, TaskResponse task, string? runId, Moment? at, OwnBody? own)
     {
-        var plan = await LookUpAsync(cli, task, at);
-
-        // The node may answer with another time of the same day: --at says Monday 02:00, but Monday had its run at
-        // 01:00, before the schedule was changed. That time is then used, and needs no check against today's schedule.
-        var plannedSecond = plan?.ScheduledTime?.UnixMs / 1000;
-        var isOtherHour = plannedSecond is not null && plannedSecond != at?.UnixMs / 1000;
-        if (task.IsPeriodic)
-            at = plan?.ScheduledTime ?? at;
-        var toRepeat = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at, plan) : null;
-        var what = (toRepeat?.ScheduledTime ?? at) is { } time
-            ? $"{task.Label} for {cli.Times.WithOffset(time)}"
-            : task.Label;
-        what += Words.WithBody(toRepeat);
-        if (toRepeat is null && at is not null && !isOtherHour)
-            await CheckDueTimeAsync(cli, task, at.Value);
+        var repeats = cli.Get(Again);
         var body = new JsonObject { ["task_id"] = task.TaskId };
-        if (toRepeat is not null)
-            body["again"] = toRepeat.RunId;
-        else if (at is not null)
+        if (repeats)
+            body[runId is null ? "repeat" : "again"] = runId is null ? true : runId;
+        if (at is not null)
             body["scheduled_time"] = at.ToApi();
         if (cli.Get(Extra))
             body["extra"] = true;
-        if (cli.IsDryRun && Holdup.Of(task) is { } holdup)
-            cli.Terminal.Warn($"the node refuses a run for now or a later time. {holdup.Describe()}");
-        if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would {(toRepeat is null ? "run" : "repeat")} {what}.", body);
-
-        if (toRepeat is null && at is null && Holdup.Of(task) is null)
-            await CheckFailureAsync(cli, task, "Start a run for now anyway?");
-        if (plan is { Dismissed: true } || toRepeat is { Dismissed: true })
-            await cli.ConfirmAsync(task, $"{what} was dismissed. Send it anyway?");
-        else if (toRepeat is { Work: "failed" or "unknown" })
-            cli.Terminal.Warn("with a new run id, the service may do the work twice. xcron retry keeps the id");
-        if (toRepeat is { Status: "ok" })
-            await cli.ConfirmAsync(task, $"The run of {what} has succeeded. Repeat it anyway?");
-
-        // --again alone takes the latest failure that has not been repeated. Typed a second time, it would go on to an
-        // older one, perhaps of last month. So it asks unless the failure is the last run of the task.
-        var isLatest = toRepeat?.RunId == task.LastRun?.RunId && task.State is not ("running" or "waiting");
-        if (toRepeat is not null && named is null && at is null && !isLatest)
+        var request = ApiRequest.Post("runTask", body, isRepeatable: repeats || at is not null);
+        if (own is not null)
         {
-            // Check the run again after the yes, because a late report of its worker can turn it into a success.
-            await cli.ConfirmAsync(
-                $"There are later runs. Repeat the failed run of {what}?",
-                $"{task.Label} or its run",
-                async () => await cli.Api.IsUnchangedAsync(task)
-                    && await cli.Api.FindRunAsync(task.TaskId, toRepeat.RunId!)
-                        is null or { Data: { IsOpen: false, Status: not "ok", Dismissed: false } });
+            request = request.With(own.Field, own.Json);
+            body[own.Field] = JsonNode.Parse(own.Json);
         }
 
-        var reply = await cli.Api.SendAsync<ChangeResponse>(
-            ApiRequest.Post("runTask", body, isRepeatable: toRepeat is not null || at is not null));
-        var advice = cli.Get(Again) ? null : "Use xcron retry to keep its run id, or add --again for a new one.";
-        return await ReportAsync(cli, task, what, reply, advice);
+        var what = own is null ? task.Label : $"{task.Label} with {own.Describe(cli)}";
+        var advice = repeats ? null : "Use xcron retry to keep its run id, or add --again for a new one.";
+        var plan = await cli.Api.PlanAsync<ChangeResponse>(request);
+        return await SendAsync(cli, task, new(request, body, repeats ? "repeat" : "run", what, advice), plan);
+    }
+
+    /// <summary>Shows the plan of one run, asks if the node has a doubt, and starts the run.</summary>
+    public static async Task<int> SendAsync(
+        Invocation cli, TaskResponse task, WantedRun wanted, ApiReply<ChangeResponse> reply)
+    {
+        var plan = reply.Data;
+        var what = wanted.Subject;
+        if (plan.ScheduledTime is { } time)
+            what += $" for {cli.Times.WithOffset(time)}";
+        if (plan is { ScheduledTime: not null, Preview.Runs: [{ OwnBody: true }] })
+            what += " with its own body";
+        if (cli.IsDryRun)
+        {
+            cli.ShowEffects(plan.Preview);
+            return cli.ReportDryRun(
+                plan.Existing ? $"Would start nothing: {what} already has a run." : $"Would {wanted.Verb} {what}.",
+                wanted.Body);
+        }
+
+        if (!plan.Existing)
+        {
+            await cli.AgreeAsync(plan, $"{char.ToUpperInvariant(wanted.Verb[0])}{wanted.Verb[1..]} {what} anyway?");
+            reply = await cli.Api.CarryOutAsync<ChangeResponse>(wanted.Request, plan.Plan!);
+        }
+
+        return await ReportAsync(cli, task, what, reply, plan.Settled ? null : wanted.Advice);
     }
 
     /// <summary>Says what was started. Prints the advice if the time already has a run that has failed.</summary>
-    public static async Task<int> ReportAsync(
+    private static async Task<int> ReportAsync(
         Invocation cli, TaskResponse task, string what, ApiReply<ChangeResponse> reply, string? advice)
     {
         var runId = reply.Data.RunId!;
@@ -171,117 +135,11 @@ internal static class RunCommand
             return await new RunFollower(cli, task, runId).FollowAsync();
         return hasFailed ? ExitCode.Failed : ExitCode.Ok;
     }
-
-    /// <summary>What the node knows about a time. Null if it cannot say; runTask takes any past time.</summary>
-    private static async Task<ChangeResponse?> LookUpAsync(Invocation cli, TaskResponse task, Moment? at)
-    {
-        try
-        {
-            return at is { } time ? (await new RepairRequest(task.TaskId, time).PlanAsync(cli.Api)).Data : null;
-        }
-        catch (ApiException error) when (!error.IsTemporary)
-        {
-            // CheckDueTimeAsync cannot check a follower, which has no cron expression. So a follower is warned here if
-            // the node does not know the time. A script cannot answer, and gets only the warning.
-            if (error.Envelope.Reason != ApiReason.NoSuchTime || task.Predecessor is null)
-                return null;
-            cli.Terminal.Warn($"the chain of {task.Label} was not due at {cli.Times.WithOffset(at!.Value)}");
-            if (cli.Terminal.CanAsk && !cli.IsDryRun && !cli.Get(Again))
-                await cli.ConfirmAsync(task, "Run it for this time anyway?");
-            return null;
-        }
-    }
-
-    /// <summary>
-    /// Warns of a failed run, and asks. After a failure, users usually want to retry that run, and a run for now does
-    /// not replace it. A script cannot answer, and gets only the warning.
-    /// </summary>
-    private static async Task CheckFailureAsync(Invocation cli, TaskResponse task, string question)
-    {
-        var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
-
-        // Without next_repair, the failure needs no retry any more.
-        if (failed is null or { Dismissed: true } || task.NextRepair is not { ScheduledTime: var time })
-            return;
-        cli.Terminal.Warn(
-            $"the run of {task.Label} for {cli.Times.WithOffset(time)} has failed. A run for now has "
-            + $"another time and id. To try the failed one again: xcron retry {task.Label}");
-        if (cli.Terminal.CanAsk)
-            await cli.ConfirmAsync(task, question);
-    }
-
-    /// <summary>The run to repeat. A failed run that has been repeated since is not the one that is meant.</summary>
-    private static async Task<RunResponse> FindFormerAsync(
-        Invocation cli, TaskResponse task, Moment? at, ChangeResponse? plan)
-    {
-        var latest = await cli.Api.RunsOfAsync(task.TaskId, at).Concat(cli.Api.RunsOfAsync(task.TaskId, at, "failed"))
-            .Select(RunResponse? (run) => run.Data).Append(task.OpenFailure).OfType<RunResponse>()
-            .Where(run => run.RunId is not null).DistinctBy(run => run.ScheduledTime).ToListAsync(cli.Interrupt);
-        if (at is not { } time)
-        {
-            return latest.Find(IsOpenFailure) ?? throw new CommandException(
-                ExitCode.Failed, $"{task.Label} remembers no failed run that has not been repeated or dismissed");
-        }
-
-        var advice = plan is { Existing: true }
-            ? "That run has succeeded. To repeat its day, use xcron backfill --again"
-            : "Without --again, it gets one";
-        return latest.Find(run => run.ScheduledTime == time) ?? throw new CommandException(
-            ExitCode.Failed, $"{task.Label} remembers no run for {cli.Times.WithOffset(time)}. {advice}");
-
-        // A failed run counts if the node says that it needs a repair, or says nothing about that. A run with another
-        // status counts only if it needs a repair and is the open_failure of the task.
-        bool IsOpenFailure(RunResponse run) => run is { Status: "failed", Repair: null }
-            || (run.NeedsRepair && (run.Status == "failed" || run.RunId == task.OpenFailure?.RunId));
-    }
-
-    /// <summary>
-    /// Asks if the task was not due at this time. The id of a run contains its scheduled time. A time in the wrong zone
-    /// gives another id, so the service could do the work of a day twice.
-    /// </summary>
-    private static async Task CheckDueTimeAsync(Invocation cli, TaskResponse task, Moment at)
-    {
-        if (at.UnixMs > cli.Times.Now.UnixMs)
-            throw CommandException.Usage($"--at is {cli.Times.Full(at)}; must be in the past");
-        if (await NextDueAsync(cli, task, at.UnixMs - 1) is not { } next || next == at)
-            return;
-
-        // An earlier schedule may have had this time.
-        if (await cli.Api.RunsOfAsync(task.TaskId, at).AnyAsync(
-            run => run.Data.ScheduledTime == at || run.Data.MissedUntil == at, cli.Interrupt))
-            return;
-        cli.Terminal.Warn(
-            $"{task.Label} was not due at {cli.Times.WithOffset(at)}. Its schedule in {task.Text("timezone")}: "
-            + task.Description);
-        if (!cli.IsDryRun)
-            await cli.ConfirmAsync(task, "Run it for this time anyway?");
-    }
-
-    /// <summary>Null if the due times do not follow from the clock alone, as for intervals.</summary>
-    public static async Task<Moment?> NextDueAsync(Invocation cli, TaskResponse task, long afterMs)
-    {
-        string[] relative = ["@every", "@delay", "@after", "@manual", "rate("];
-        if (!task.IsPeriodic || relative.Any(word => task.Format.Contains(word, StringComparison.OrdinalIgnoreCase)))
-            return null;
-
-        var days = task.Options.GetValueOrDefault("working_days")?.Parse();
-        try
-        {
-            var preview = await cli.Api.SendAsync<PreviewResponse>(ApiRequest.Get(
-                "previewSchedule",
-                ("format", task.Format),
-                ("timezone", task.Text("timezone")),
-                ("calendar", task.Text("calendar")),
-                ("day_off", days is null ? task.Text("day_off") : null),
-                ("working_days", days is { } list ? string.Join(',', list.EnumerateArray()) : null),
-                ("after", UnixTime.Format(afterMs)),
-                ("count", "1")));
-            return preview.Data.Times.First();
-        }
-        catch (ApiException error) when (error.Code == ApiCode.BadExpression)
-        {
-            // The schedule has ended, or only old tasks may have it.
-            return null;
-        }
-    }
 }
+
+/// <summary>A call that starts one run.</summary>
+/// <param name="Body">What --dry-run --json prints.</param>
+/// <param name="Verb">Such as "retry".</param>
+/// <param name="Subject">The task, in words.</param>
+/// <param name="Advice">What to do if the time already has a run that has failed, or null.</param>
+internal sealed record WantedRun(ApiRequest Request, JsonObject Body, string Verb, string Subject, string? Advice);

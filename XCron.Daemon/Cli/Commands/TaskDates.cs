@@ -64,10 +64,9 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
 
         var start = new Moment(zone!.StartOf(day));
         var endMs = zone.EndOf(day);
-        var due = await RunCommand.NextDueAsync(cli, first!, start.UnixMs - 1);
+        var due = await NextDueAsync(first!, start.UnixMs - 1);
         var hasDueTime = due?.UnixMs <= endMs;
-        var hasSecondDueTime =
-            hasDueTime && (await RunCommand.NextDueAsync(cli, first!, due!.Value.UnixMs))?.UnixMs <= endMs;
+        var hasSecondDueTime = hasDueTime && (await NextDueAsync(first!, due!.Value.UnixMs))?.UnixMs <= endMs;
         if (hasSecondDueTime)
             return start;
 
@@ -99,4 +98,32 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
 
     private DateOnly? DayOf(Option<string> option) =>
         zone is not null && IsDate(cli, option) ? TimeArgument.DateOf(cli.Get(option), new(cli.Time, zone)) : null;
+
+    /// <summary>Null if the due times do not follow from the clock alone, as for intervals.</summary>
+    private async Task<Moment?> NextDueAsync(TaskResponse task, long afterMs)
+    {
+        string[] relative = ["@every", "@delay", "@after", "@manual", "rate("];
+        if (!task.IsPeriodic || relative.Any(word => task.Format.Contains(word, StringComparison.OrdinalIgnoreCase)))
+            return null;
+
+        var days = task.Options.GetValueOrDefault("working_days")?.Parse();
+        try
+        {
+            var preview = await cli.Api.SendAsync<PreviewResponse>(ApiRequest.Get(
+                "previewSchedule",
+                ("format", task.Format),
+                ("timezone", task.Text("timezone")),
+                ("calendar", task.Text("calendar")),
+                ("day_off", days is null ? task.Text("day_off") : null),
+                ("working_days", days is { } list ? string.Join(',', list.EnumerateArray()) : null),
+                ("after", UnixTime.Format(afterMs)),
+                ("count", "1")));
+            return preview.Data.Times.First();
+        }
+        catch (ApiException error) when (error.Code == ApiCode.BadExpression)
+        {
+            // The schedule has ended, or only old tasks may have it.
+            return null;
+        }
+    }
 }

@@ -47,14 +47,6 @@ internal static partial class TaskLookup
             ? await FindAsync(api, "task_id", text)
             : null;
 
-    /// <summary>Whether the task still exists, and nobody has edited it since it was read.</summary>
-    public static async Task<bool> IsUnchangedAsync(this ApiClient api, TaskResponse task) =>
-        await api.FindByIdAsync(task.TaskId) is { } now && FingerprintOf(now.Data) == FingerprintOf(task);
-
-    /// <summary>Asks about a task. The yes does not count if the task was edited or replaced meanwhile.</summary>
-    public static Task ConfirmAsync(this Invocation cli, TaskResponse task, string question) =>
-        cli.ConfirmAsync(question, task.Label, () => cli.Api.IsUnchangedAsync(task));
-
     /// <summary>Give the scheduled time of the run if it is known, so that no other runs are read.</summary>
     public static async Task<ApiReply<TaskRunResponse>?> FindRunAsync(
         this ApiClient api, string taskId, string runId, Moment? scheduled = null) =>
@@ -107,14 +99,6 @@ internal static partial class TaskLookup
 
         static string AsWords(string name) =>
             $" {string.Concat(name.Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : ' ')).Trim()} ";
-    }
-
-    /// <summary>Changes with an edit, a pause and a resume, but not with a run.</summary>
-    private static string FingerprintOf(TaskResponse task)
-    {
-        var options = task.Options.OrderBy(option => option.Key, StringComparer.Ordinal)
-            .Select(option => $"{option.Key}={option.Value.Parse().GetRawText()}");
-        return $"{task.Format}\n{task.Paused}\n{string.Join('\n', options)}";
     }
 
     private static string? HistoryIdOf(string text)

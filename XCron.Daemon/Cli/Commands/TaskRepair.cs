@@ -21,60 +21,48 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var listed = await ListAsync();
         var rows = listed.ConvertAll(static row => row.Data);
 
-        // Wanted are the runs that need a repair, and the run that blocks the task if it waits for a retry. A run in
-        // doubt is left out, because the service may have done its work already.
-        var wanted = rows.FindAll(row => row is { NeedsRepair: true, InDoubt: false }
-            || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
-        var inDoubt = rows.Count(static row => row.InDoubt);
-
         // The table omits the times that another time holds back.
-        Show(rows.FindAll(static row => row.WaitsFor is null), inDoubt);
-
-        // The node may leave out some wanted runs too (leftOut), and its warnings must come before the question.
-        var plan = wanted.Count == 0
-            ? null
-            : await RepairRequest.SendAllAsync(cli.Api, task.TaskId, wanted[0].ScheduledTime, isDryRun: true);
-
-        // The node's counts are for all runs from the first wanted time on, so they are capped at the wanted ones.
-        var planned = Math.Min(wanted.Count, (plan?.Started ?? 0) + (plan?.Remaining ?? 0));
-        var leftOut = Math.Min(wanted.Count - planned, plan?.LeftOut ?? 0);
-        var what = $"{Words.Count(wanted.Count - leftOut, "run")} of {task.Label}";
+        Show(rows.FindAll(static row => row.WaitsFor is null));
+        var plan = (await cli.Api.PlanAsync<ChangeResponse>(RequestFrom(null))).Data;
+        var planned = plan.Started!.Value + plan.Remaining!.Value;
+        var leftOut = plan.LeftOut!.Value;
+        var what = $"{Words.Count(planned, "run")} of {task.Label}";
         var result = new JsonObject
         {
             ["runs"] = new JsonArray([.. listed.Select(static row => JsonObject.Create(row.Json))]),
-            ["in_doubt"] = inDoubt,
-            ["left_out"] = inDoubt + leftOut,
+            ["in_doubt"] = rows.Count(static row => row.InDoubt),
+            ["left_out"] = leftOut,
         };
+        cli.ShowEffects(plan.Preview);
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would repair {what}.", result);
-        if (wanted.Count > leftOut)
+        if (planned > 0)
         {
-            await cli.ConfirmAsync(task, $"Repair {what}, oldest first?");
-            await StartAllAsync(wanted);
+            await cli.ConfirmAsync($"Repair {what}, oldest first?");
+            await StartAllAsync(plan.Plan!, planned);
         }
 
-        var changedMeanwhile = wanted.Count - leftOut - _started;
         result["started"] = _started;
         var failed = 0;
         if (cli.Get(RunCommand.Wait))
         {
-            failed = await CountFailuresAsync([.. wanted, .. rows.Where(IsUnderWay)]);
+            failed = await CountFailuresAsync(
+                rows.FindAll(row => row is { NeedsRepair: true, InDoubt: false } || IsUnderWay(row)));
             result["failed"] = failed;
         }
 
         cli.Report(
             Words.Join(
                 " ",
-                wanted.Count == 0 ? "Nothing was started." : $"Started {Words.Count(_started, "run")} of {task.Label}.",
+                planned == 0 ? "Nothing was started." : $"Started {Words.Count(_started, "run")} of {task.Label}.",
                 leftOut > 0 ? $"Left out, and still unresolved: {leftOut}." : null,
-                changedMeanwhile > 0 ? $"Not started, because they have changed meanwhile: {changedMeanwhile}." : null,
+                planned > _started ? $"Not started, because they have changed meanwhile: {planned - _started}." : null,
                 failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unresolved" : null),
             JsonElement.Parse(result.ToJsonString()));
         var holdup = await Holdup.ReadAsync(cli.Api, task);
         if (holdup is not null)
             cli.Terminal.Note(holdup.Describe());
-        var isComplete = inDoubt + leftOut + failed == 0;
-        return isComplete && holdup is not { IsStuck: true } ? ExitCode.Ok : ExitCode.Failed;
+        return leftOut + failed == 0 && holdup is not { IsStuck: true } ? ExitCode.Ok : ExitCode.Failed;
     }
 
     /// <summary>Whether the time goes on by itself. With in_order, the times that are still due do too.</summary>
@@ -90,7 +78,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         return rows;
     }
 
-    private void Show(List<TaskRunResponse> rows, int inDoubt)
+    private void Show(List<TaskRunResponse> rows)
     {
         var table = new Table("SCHEDULED", "STATUS", "WORK", "REPAIR", new("DETAIL", MinCells: 12));
         foreach (var row in rows)
@@ -102,41 +90,40 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
 
         if (!cli.IsJson)
             table.WriteTo(cli.Terminal);
-        if (inDoubt > 0)
-        {
-            cli.Terminal.Warn(
-                $"left out: {Words.Count(inDoubt, "run")}. The work may be done. Ask the service, and then use "
-                + "xcron retry or xcron dismiss with --at");
-        }
+    }
 
-        if (rows.Count(static row => row.Caution == Cautions.PastDeadline) is > 0 and var late)
-            cli.Terminal.Warn($"the deadline has passed for {Words.Count(late, "run")}");
+    /// <param name="from">The first time that is meant, or null for all.</param>
+    private ApiRequest RequestFrom(Moment? from)
+    {
+        var body = new JsonObject { ["task_id"] = task.TaskId, ["all"] = true };
+        if (from is { } time)
+            body["scheduled_time"] = UnixTime.Format(time.UnixMs);
+        return ApiRequest.Post("retryRun", body, isRepeatable: false);
     }
 
     /// <summary>
     /// A task has room for only so many open runs. The node starts those that fit, and returns the first time that did
-    /// not. This waits, and goes on from that time, up to the last run that was shown.
+    /// not. This waits, and goes on from that time.
     /// </summary>
-    private async Task StartAllAsync(List<TaskRunResponse> rows)
+    private async Task StartAllAsync(string plan, int planned)
     {
         try
         {
-            var next = rows[0].ScheduledTime;
-            var lastMs = rows[^1].ScheduledTime.UnixMs;
+            Moment? next = null;
             for (var waitingSince = cli.Time.GetTimestamp(); ;)
             {
-                var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, next);
+                var response = (await cli.Api.CarryOutAsync<ChangeResponse>(RequestFrom(next), plan)).Data;
                 _started += response.Started ?? 0;
-                if (response.ScheduledTime is not { } time || time.UnixMs > lastMs)
+                next = response.ScheduledTime;
+                if (next is null)
                     return;
-                next = time;
                 waitingSince = response.Started > 0 ? cli.Time.GetTimestamp() : waitingSince;
                 await WaitForRoomAsync(cli.Time.GetElapsedTime(waitingSince));
             }
         }
         catch (Exception error) when (error is CommandException or OperationCanceledException)
         {
-            cli.Terminal.Note($"Started {_started} of {rows.Count}. The same command goes on with the others.");
+            cli.Terminal.Note($"Started {_started} of {planned}. The same command goes on with the others.");
             throw;
         }
     }

@@ -131,8 +131,8 @@ internal static class UpdateCommand
 
     private static async Task UpdateAsync(Invocation cli, TaskResponse task, string request)
     {
-        // The request is a JSON object. This adds dry_run before its closing brace.
-        var plan = await SendAsync(cli, $"{request[..^1]},\"dry_run\":true}}", isDryRun: true);
+        var update = RequestOf(request);
+        var plan = await cli.Api.PlanAsync<ChangeResponse>(update);
         foreach (var change in plan.Data.Changes ?? [])
             await new PlanView(cli).ShowAsync(change, task.TaskId);
         if (plan.Data.Changes is not [_, ..] || cli.IsDryRun)
@@ -145,8 +145,10 @@ internal static class UpdateCommand
 
         if (task.Text("set") is { } set)
             cli.Terminal.Warn($"{task.Label} is in the set {set}. Change its file too, or the next apply undoes this");
-        await cli.ConfirmAsync(task, $"Update {task.Label}?");
-        cli.Report($"Updated {task.Label}.", (await SendAsync(cli, request, isDryRun: false)).Json);
+        await cli.ConfirmAsync($"Update {task.Label}?");
+        if (cli.Asks)
+            update = update.With("if_revision", $"\"{task.Revision}\"");
+        cli.Report($"Updated {task.Label}.", (await cli.Api.SendAsync<ChangeResponse>(update)).Json);
     }
 
     private static async Task RewindAsync(Invocation cli, TaskResponse task)
@@ -159,15 +161,11 @@ internal static class UpdateCommand
         }
 
         await cli.ConfirmAsync($"Has the service of {task.Label} forgotten the ids of the early runs?");
-        cli.Report(
-            $"{task.Label} is planned from now.", (await SendAsync(cli, body.ToJsonString(), isDryRun: false)).Json);
+        var reply = await cli.Api.SendAsync<ChangeResponse>(RequestOf(body.ToJsonString()));
+        cli.Report($"{task.Label} is planned from now.", reply.Json);
     }
 
-    /// <summary>
-    /// Only a dry run may be repeated. An update to "+5s" that is sent again could start a one-time task a second time.
-    /// </summary>
-    private static Task<ApiReply<ChangeResponse>> SendAsync(Invocation cli, string request, bool isDryRun) =>
-        cli.Api.SendAsync<ChangeResponse>(
-            ApiRequest.Post(
-                "updateTask", Encoding.UTF8.GetBytes(request), isRepeatable: isDryRun) with { IsDryRun = isDryRun });
+    /// <summary>It is not repeatable: a second update to "+5s" could start a one-time task a second time.</summary>
+    private static ApiRequest RequestOf(string json) =>
+        ApiRequest.Post("updateTask", Encoding.UTF8.GetBytes(json), isRepeatable: false);
 }
