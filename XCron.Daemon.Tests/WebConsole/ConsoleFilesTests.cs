@@ -35,7 +35,7 @@ internal sealed partial class ConsoleFilesTests
         ["parts/backfill.js", "texts/backfill.js"],
         ["parts/problems.js", "texts/problems.js"],
         ["pages/alerts.js", "texts/alerts.js"],
-        ["parts/bulk.js", "parts/bulk-calls.js", "texts/bulk.js"],
+        ["parts/bulk.js", "texts/bulk.js"],
         [
             "pages/runs.js", "pages/runs.css", "pages/failures.js", "parts/run-views.js", "parts/run-range.js",
             "parts/run-table.js", "texts/run-table.js",

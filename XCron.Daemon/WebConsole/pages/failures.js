@@ -5,7 +5,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { dismissEach, repair } from '../parts/on-demand.js';
+import { changeMany, retry } from '../parts/on-demand.js';
 import { drawProblems } from '../parts/findings.js';
 import { lineOf } from '../parts/problems.js';
 import { drawAction, drawLink } from '../parts/remedies.js';
@@ -199,9 +199,10 @@ function drawGroup({ key, subject, runs, latest }, after) {
           : [words.at, time(last.end_time), words.scheduled, time(last.scheduled_time)],
         dismissed > 0 && ` · ${number(dismissed)} ${text.outcome.dismissed}`)),
       may.operate && open.length > 0 && h('div', { class: 'buttons' },
-        (isOne || !isOver(last))
-          && drawAction(after, isOne ? text.action.retry : words.retryAll, () => repair(part => part.retryRuns(open))),
-        drawAction(after, isOne ? text.action.dismiss : text.action.dismissAll, () => dismissEach(open)))),
+        isOne ? drawAction(after, text.action.retry, () => retry(open[0], open[0]))
+          : !isOver(last) && drawAction(after, words.retryAll, () => changeMany('retry', { runs: open })),
+        drawAction(after, isOne ? text.action.dismiss : text.action.dismissAll,
+          () => changeMany('dismiss', { runs: open })))),
     last.answer && runs.length > 1 && h('p', { class: 'quiet' }, words.answerFor, linkTo(last, last.scheduled_time)),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },

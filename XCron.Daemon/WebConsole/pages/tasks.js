@@ -4,7 +4,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, duration, number, text, time } from '../core/language.js';
 import { holdStill, navigate, redraw, release } from '../core/router.js';
-import { changeMany, openHistory, repair, runNow } from '../parts/on-demand.js';
+import { changeMany, openHistory, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { areMany, drawCounting, drawFamilies, FamilyCount } from '../parts/families.js';
 import {
@@ -187,7 +187,7 @@ export function open() {
     await search();
   };
 
-  /** @param {import('../parts/bulk-calls.js').Action} action @param {boolean} [asksForNote] */
+  /** @param {import('../parts/bulk.js').Action} action @param {boolean} [asksForNote] */
   const change = (action, asksForNote) => act(tasks =>
     changeMany(action, { ...isAllSelected ? { filter: list.withExactTag(matching()) } : { tasks }, asksForNote }));
 
@@ -250,10 +250,8 @@ export function open() {
     h('span', {}, isAllSelected ? words.allSelected : words.selected(number(selected.size))),
     !isAllSelected && (list.data?.next_cursor || isFolded())
       && h('button', { key: 'all', class: 'plain', onclick: selectMatching }, words.selectMatching),
-    [...selected.values()].some(task => needsRepair(task.next_repair)) && h('button', {
-      key: 'retry', class: 'primary',
-      onclick: isAllSelected ? change('retry') : act(all => repair(part => part.retryTasks(all))),
-    }, text.action.retry),
+    [...selected.values()].some(task => needsRepair(task.next_repair))
+      && h('button', { key: 'retry', class: 'primary', onclick: change('retry') }, text.action.retry),
     may.write && !isAllSelected && h('button', { key: 'run', onclick: act(runNow) }, text.action.run),
     h('button', { onclick: change('pause') }, text.action.pause),
     h('button', { onclick: change('pause', true) }, text.action.pauseWithNote),

@@ -1,14 +1,12 @@
 // What people do to tasks and runs. What can be undone is done at once, with a way back. Everything else asks first,
 // and whatever sends a callback says for which task, for which time, and how many.
 
-import { get, post } from '../core/api.js';
+import { post } from '../core/api.js';
 import { exact, now, number, text, textOf } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { knownZone } from '../core/zones.js';
 import { isManual, nameOf } from './runs.js';
-import { valuesOf } from './task-request.js';
 
-export const CallsAtOnce = 25;
 const LinesShown = 8;
 
 /** @typedef {Pick<Task, 'task_id'> & Partial<Task> & { chainZone?: string }} Known */
@@ -27,9 +25,12 @@ export const zoneOf = task => task.predecessor ? task.chainZone : task.timezone;
 export const timeOf = (task, unix) => exact(Number(unix), knownZone(zoneOf(task)));
 
 /** @param {Known} task @param {boolean} [hasOwnBody] Of the run. */
-export const startsFollowers = (task, hasOwnBody) => task.followers && (!hasOwnBody || isManual(task));
+const startsFollowers = (task, hasOwnBody) => task.followers && (!hasOwnBody || isManual(task));
 
-/** What the service may have done, and the attempt that decided it. @param {Partial<Run>} run */
+/**
+ * What the service may have done, and the attempt that decided it.
+ * @param {{ work?: string, work_detail?: string }} run
+ */
 export const workOf = ({ work, work_detail }) =>
   [work && textOf(text.work, work), work_detail].filter(line => line !== undefined);
 
@@ -39,53 +40,21 @@ export const workOf = ({ work, work_detail }) =>
  */
 export const attempt = (call, body) => post(call, body).then(data => data ?? {}, sayFailure);
 
-/** @template Item @param {Item[]} items @param {number} size */
-export const chunks = (items, size) =>
-  Array.from({ length: Math.ceil(items.length / size) }, (_, index) => items.slice(index * size, (index + 1) * size));
-
-/** @param {Known} task */
-const definitionOf = task => JSON.stringify({ ...valuesOf(task), paused: undefined });
-
-/** A yes is for the tasks as they were shown. This leaves out the others, and says so. @param {Known[]} tasks */
-export async function unedited(tasks) {
-  /** @type {Map<string, string>} */
-  const current = new Map();
-  for (const some of chunks(tasks, CallsAtOnce)) {
-    await Promise.all(some.map(({ task_id }) =>
-      get('queryTask', { task_id }).then(task => current.set(task_id, definitionOf(task)), sayFailure)));
-  }
-  const found = tasks.filter(task => current.has(task.task_id));
-  const edited = new Set(found.filter(task => task.callback && current.get(task.task_id) !== definitionOf(task)));
-  if (edited.size > 0) say(text.done.edited(named([...edited])), { kind: 'warning' });
-  return found.filter(task => !edited.has(task));
-}
-
 /**
- * Makes one call for each task, and says which have changed.
- * @param {string} call @param {Known[]} tasks @param {(what: string) => string} words
- * @param {object} [options]
+ * Makes a call about one task, and says what has happened.
+ * @param {string} call @param {Known} task @param {(what: string) => string} words
+ * @param {object} options
  * @param {() => unknown} [options.undo]
  * @param {(answer: any) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
  * @param {object} [options.fields] Further fields of the call.
  */
-export async function change(call, tasks, words, { undo, effectOf, fields } = {}) {
-  /** @type {Known[]} */
-  const done = [];
-  /** @type {string[]} */
-  const warnings = [];
-  let effect = '';
-  for (const some of chunks(tasks, CallsAtOnce)) {
-    await Promise.all(some.map(async task => {
-      const answer = await attempt(call, { task_id: task.task_id, ...fields });
-      if (!answer) return;
-      done.push(task);
-      effect += effectOf?.(answer) ?? '';
-      warnings.push(...answer.warnings ?? []);
-    }));
-  }
-  effect += firstOf(warnings).map(warning => ` · ${warning}`).join('');
-  if (done.length > 0) say(words(named(done)) + effect, { kind: effect ? 'warning' : '', undo });
-  return done.length > 0 || tasks.length === 0;
+async function change(call, task, words, { undo, effectOf, fields }) {
+  const answer = await attempt(call, { task_id: task.task_id, ...fields });
+  if (!answer) return false;
+
+  const effect = [effectOf?.(answer) ?? '', ...answer.warnings ?? []].join(' · ');
+  say(words(nameOf(task)) + effect, { kind: effect ? 'warning' : '', undo });
+  return true;
 }
 
 /** A person can take such a pause over. @param {Known} task */
@@ -95,7 +64,7 @@ export const isPausedByRestore = task => task.paused_by === 'restore';
  * A pause that was taken over cannot be given back, and a resume in its place would send callbacks.
  * @param {Known} task @param {{ note?: string, until?: string }} [fields] @returns {Promise<boolean>}
  */
-export const pause = (task, fields) => change('pauseTask', [task], text.done.paused, {
+export const pause = (task, fields) => change('pauseTask', task, text.done.paused, {
   undo: isPausedByRestore(task) ? undefined : () => resume(task),
   fields,
 });
@@ -105,7 +74,7 @@ export const fieldsOfPause = ({ pause_note: note, paused_until: end }) =>
   ({ note, until: Number(end) > now() ? end : undefined });
 
 /** @param {Known} task @returns {Promise<boolean>} */
-export const resume = task => change('resumeTask', [task], text.done.resumed, {
+export const resume = task => change('resumeTask', task, text.done.resumed, {
   undo: () => pause(task, fieldsOfPause(task)),
   effectOf: answer => effectOfResume(task, answer),
 });

@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { number, text } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { drawAdvice, drawProblems } from './findings.js';
-import { dismiss, dismissEach, repair } from './on-demand.js';
+import { changeMany, dismiss } from './on-demand.js';
 import { drawAction, drawRemedies, holdupOf } from './remedies.js';
 import { covers, drawRuns, Runs } from './run-list.js';
 import { canTryNow, isBehind, needsRepair, statusOf } from './runs.js';
@@ -57,7 +57,7 @@ export function openAttention(view) {
             may.operate && Math.max(runs.length, owed.length) > 1 && h('div', { class: 'buttons' },
               !task.in_order && runs.some(needsRepair) && drawRetryAll(task, view),
               drawAction(view.after, text.action.dismissAll,
-                () => owed.length >= runs.length ? dismiss(task, owed) : dismissEach(runs)))),
+                () => owed.length >= runs.length ? dismiss(task, owed) : changeMany('dismiss', { runs })))),
           isListed && drawAdvice(root),
           list,
           runs.length > rows && h('button', { class: 'more', onclick: showMore }, text.more)),
@@ -68,7 +68,7 @@ export function openAttention(view) {
 
 /** @param {Task} task @param {import('../pages/task.js').View} view */
 export const drawRetryAll = (task, view) =>
-  drawAction(view.after, text.failures.retryAll, () => repair(part => part.retryTask(task)));
+  drawAction(view.after, text.failures.retryAll, () => changeMany('retry', { tasks: [task] }));
 
 /**
  * A task with done_within owes each run, so its oldest comes first. For any other, only the failures since its last

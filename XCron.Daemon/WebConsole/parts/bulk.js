@@ -1,98 +1,115 @@
-// An action for chosen tasks, or for all that match a filter. This shows the node's plan, asks, and reports.
+// An action for chosen tasks or runs, or for all that match a filter. This shows the node's plan, asks, and sends the
+// plan back in one call. The node then leaves alone a task that was edited since, and a run that has failed since.
 
+import { may, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text } from '../core/language.js';
-import { askFirst, say } from '../core/notices.js';
+import { dateAndClock, number, text, textOf } from '../core/language.js';
+import { askFirst, confirmLoss, say, sayFailure, show } from '../core/notices.js';
+import { zone } from '../core/zones.js';
 import { words } from '../texts/bulk.js';
-import { fieldsOfPause, firstOf, isPausedByRestore } from './actions.js';
-import { carryOut, planOf } from './bulk-calls.js';
+import { attempt, fieldsOfPause, firstOf, isPausedByRestore } from './actions.js';
 import { causesOf } from './families.js';
 import { askForNote } from './pause-note.js';
 import { nameOf } from './runs.js';
 
-/** @typedef {import('./bulk-calls.js').Action} Action */
-/** @typedef {import('./bulk-calls.js').Answer} Answer */
-/** @typedef {import('./bulk-calls.js').Pause} Pause */
+/** From this many tasks on, the page says that the node is at work. */
+const Many = 1000;
+
+/** @typedef {'pause' | 'resume' | 'delete' | 'retry' | 'dismiss'} Action */
+/** @typedef {Answers['changeTasks']} Answer */
+/** @typedef {NonNullable<Answer['pauses']>[number]} Pause */
+/** @typedef {import('./actions.js').Known} Known */
 
 /**
- * @typedef {object} Selection It has either tasks or a filter.
- * @property {import('./actions.js').Known[]} [tasks]
+ * @typedef {object} Selection It has tasks, runs or a filter.
+ * @property {Known[]} [tasks]
+ * @property {Run[]} [runs]
  * @property {Record<string, any>} [filter]
  * @property {Finding} [found] The problem that the filter is from.
  * @property {boolean} [asksForNote] Of a pause.
  */
 
-/** @typedef {{ listed: string[], fields?: object, undo?: () => unknown }} Decision */
-
 /** @param {Action} action @param {Selection} selection @returns {Promise<boolean>} Whether a task has changed. */
 export async function changeMany(action, selection) {
-  const { tasks, filter = {} } = selection;
-
   // The undo of a pause must not resume a task that had been paused until some time.
-  const wanted = tasks?.filter(task => action !== 'pause' || task.state !== 'paused' || isPausedByRestore(task));
-  const plan = await planOf(action, wanted?.map(task => task.task_id) ?? filter);
-  const change = new Change(action, selection, plan);
-  if (plan.changed === 0) {
-    say(change.refusalsOf(plan).concat(plan.warnings ?? []).join(' · ') || words.nothing, { kind: 'warning' });
-    return false;
-  }
-
-  const decision = await change.decide();
-  if (!decision) return false;
-
-  // This state selects runs as well as tasks.
-  const state = filter.state === 'retrying' && ['retry', 'dismiss'].includes(action) ? filter.state : undefined;
-  const result = await carryOut(action, decision.listed, { state, ...decision.fields });
-  change.report(result, decision.undo);
-  return result.changed > 0;
+  const tasks = selection.tasks?.filter(task => action !== 'pause' || !task.paused || isPausedByRestore(task));
+  const request = { action, ...fieldsOf({ ...selection, tasks }) };
+  const change = new Change(request, { ...selection, tasks }, await post('changeTasks', { ...request, dry_run: true }));
+  return change.run();
 }
+
+/** @param {Selection} selection */
+function fieldsOf({ tasks, runs, filter = {} }) {
+  if (tasks) return { task_ids: tasks.map(task => task.task_id) };
+  if (runs) return { run_ids: runs.map(idOf) };
+  const given = Object.entries(filter).filter(([, value]) => value);
+  return given.length > 0 ? Object.fromEntries(given) : { all_tasks: true };
+}
+
+/** A time that has had no run goes by the id that its run would get. @param {Run} run */
+const idOf = run => run.run_id ?? `${run.task_id}-${Math.round(Number(run.scheduled_time) * 1000)}`;
 
 class Change {
   #hasAsked = false;
   #rows;
 
-  /** @param {Action} action @param {Selection} selection @param {Answer & { task_ids: string[] }} plan */
-  constructor(action, selection, plan) {
-    this.action = action;
+  /** @param {{ action: Action }} request @param {Selection} selection @param {Answer} plan */
+  constructor(request, selection, plan) {
+    this.request = request;
+    this.action = request.action;
     this.selection = selection;
     this.plan = plan;
-    this.words = words[action];
-    this.#rows = new Map(selection.tasks?.map(row => [row.task_id, row]));
+    this.words = words[request.action];
+
+    /** @type {{ task_id: string }[]} */
+    const rows = selection.tasks ?? selection.runs ?? [];
+    this.#rows = new Map(rows.map(row => [row.task_id, row]));
   }
 
-  /**
-   * What can be undone is done at once, if the reader has chosen each task.
-   * @returns {Promise<Decision | undefined>}
-   */
-  async decide() {
-    if (this.action === 'pause') return this.#decidePause();
-    if (this.action === 'resume') return this.#decideResume();
-    const { choice, note } = await this.#ask(() => ({ note: this.action === 'dismiss' ? words.note : undefined }));
-    return choice === 'yes' ? { listed: this.plan.task_ids, fields: { note: note || undefined } } : undefined;
+  /** What can be undone is done at once, if the reader has chosen each task. @returns {Promise<boolean>} */
+  async run() {
+    const { plan } = this;
+    if (plan.changed === 0 || !plan.plan) {
+      const why = this.#refusalsOf(plan).concat(plan.warnings ?? []).join(' · ') || words.nothing;
+      say(plan.changed === 0 ? why : words.tooMany, { kind: 'warning' });
+      return false;
+    }
+
+    if (this.action === 'pause') return this.#pause();
+    if (this.action === 'resume') return this.#resume();
+    const { runs } = this.selection;
+    const { choice, note } = await this.#ask(() => ({
+      note: this.action === 'dismiss' ? words.note : undefined,
+      other: this.action === 'retry' && Boolean(runs) && may.write && words.withNewId,
+    }));
+    if (choice === 'other') return this.#repeat({ run_ids: runs?.map(idOf), unless_settled: true });
+    return choice === 'yes' && this.#send({ ...this.request, plan: plan.plan, note: note || undefined });
   }
 
-  /** @returns {Promise<Decision | undefined>} */
-  async #decidePause() {
+  async #pause() {
     const { tasks, asksForNote } = this.selection;
-    const listed = this.plan.task_ids;
     const takesOver = Boolean(tasks?.some(isPausedByRestore));
     const fields = asksForNote ? await askForNote(this.#whatOf(this.plan), takesOver) : {};
-    if (!fields || !tasks && !asksForNote && (await this.#ask()).choice !== 'yes') return undefined;
+    if (!fields || !tasks && !asksForNote && (await this.#ask()).choice !== 'yes') return false;
 
     // A resume is no undo for a task that was paused before, which only the rows show.
-    const undo = () => changeMany('resume', { tasks: listed.map(one => this.#known({ task_id: idOf(one) })) });
-    return { listed, fields, undo: tasks && !takesOver ? undo : undefined };
+    const paused = tasks?.map(task => ({ ...task, paused: true }));
+    const undo = () => changeMany('resume', { tasks: paused }).catch(sayFailure);
+    return this.#send({ ...this.request, plan: this.plan.plan, ...fields }, tasks && !takesOver ? undo : undefined);
   }
 
-  /**
-   * Of several pauses, only the one with the most tasks is chosen at first.
-   * @returns {Promise<Decision | undefined>}
-   */
-  async #decideResume() {
-    const { pauses = [] } = this.plan;
+  /** Of several pauses, only the one with the most tasks is chosen at first. */
+  async #resume() {
+    const { pauses = [], plan } = this.plan;
+    const { tasks } = this.selection;
+    if (pauses.length === 1) {
+      const needsQuestion = !tasks || pauses[0].pause_note;
+      if (needsQuestion && (await this.#ask(() => ({ subject: pauses.map(describe) }))).choice !== 'yes') return false;
+      const paused = tasks?.filter(task => task.paused).map(task => task.task_id);
+      return this.#send({ ...this.request, plan }, paused && (() => pauseAgain(paused, pauses[0])));
+    }
+
     const chosen = new Set(pauses.slice(0, 1));
-    const listed = () => [...chosen].flatMap(pause => pause.task_ids ?? []);
-    const needsQuestion = !this.selection.tasks || pauses.length > 1 || pauses[0].pause_note;
 
     /** @param {Pause} pause */
     const drawChoice = pause => h('label', { class: 'check' },
@@ -100,28 +117,53 @@ class Change {
         type: 'checkbox', checked: chosen.has(pause), onclick: () => chosen.delete(pause) || chosen.add(pause),
       }),
       describe(pause));
-    const choices = () => ({
-      title: this.words.title(words.tasks(number(listed().length))),
+    const { choice } = await this.#ask(() => ({
+      title: this.words.title(words.tasks(number([...chosen].reduce((sum, pause) => sum + (pause.count ?? 0), 0)))),
       loss: this.words.loss + words.choosePauses,
       fields: pauses.map(drawChoice),
       isBlocked: chosen.size === 0,
       lines: [],
+      warning: false,
+    }));
+    if (choice !== 'yes') return false;
+
+    const plans = chosen.size === pauses.length ? [plan] : [...chosen].map(pause => pause.plan);
+    return (await Promise.all(plans.map(one => this.#send({ action: 'resume', plan: one })))).includes(true);
+  }
+
+  /** Sends the runs with new ids, which has a plan and a question of its own. @param {object} request */
+  async #repeat(request) {
+    /** @type {Answers['runFailed']} */
+    const plan = await post('runFailed', { ...request, dry_run: true });
+    const isWanted = await confirmLoss({
+      title: words.repeat.title(words.runs(number(plan.started))),
+      loss: words.repeat.loss,
+      lines: this.#linesOf(plan.preview, plan.started),
+      warning: words.repeat.twice,
+      action: text.action.again,
+      isBlocked: plan.started === 0,
     });
-    const only = () => ({ subject: pauses.map(describe) });
-    if (needsQuestion && (await this.#ask(pauses.length > 1 ? choices : only)).choice !== 'yes') return undefined;
-    return { listed: listed(), undo: () => pauseAgain([...chosen]) };
+    if (!isWanted) return false;
+
+    /** @type {Answers['runFailed']} */
+    const { started, errors, refused, warnings = [] } = await post('runFailed', { ...request, plan: plan.plan });
+    const news = firstOf(errors.map(run => words.refused(run.run_id, run.message)), refused)
+      .concat(warnings.filter(warning => !plan.warnings?.includes(warning)));
+    say([words.repeat.done(words.runs(number(started))), ...news].join(' · '), { kind: news.length ? 'warning' : '' });
+    return started > 0;
   }
 
   /** @param {() => Partial<import('../core/notices.js').Prompt>} [own] What differs from the usual question. */
   #ask(own) {
     const { plan, selection: { found } } = this;
-    const names = plan.tasks.map(task => [nameOf(this.#known(task)), task.error].filter(Boolean).join(' · '));
-    const warning = this.refusalsOf(plan).concat(plan.warnings ?? []).join(' ');
+    const names = plan.tasks.map(task => this.#nameOf(task));
+    const items = plan.runs ? this.#linesOf(plan.preview, plan.runs) : plan.changed > 1 && firstOf(names, plan.changed);
+    const warning = this.#refusalsOf(plan).concat(plan.warnings ?? []).join(' ');
     this.#hasAsked = true;
     return askFirst(() => ({
       title: this.words.title(this.#whatOf(plan)),
-      loss: this.words.loss,
-      lines: [...found ? causesOf(found) : [], ...plan.changed > 1 || plan.runs ? firstOf(names, plan.changed) : []],
+      loss: [this.words.loss, ...plan.preview?.effects ?? []].join(' '),
+      lines: [...found ? causesOf(found) : [], ...items || []],
       warning,
       action: this.words.button,
       isSafe: !['dismiss', 'delete'].includes(this.action) && !warning,
@@ -129,13 +171,32 @@ class Change {
     }));
   }
 
-  /** @param {Answer & { failure?: string }} result @param {() => unknown} [undo] */
-  report(result, undo) {
+  /**
+   * The runs, under what their service may have done.
+   * @param {PlanPreview | undefined} preview @param {number} count
+   */
+  #linesOf(preview, count) {
+    const runs = preview?.runs ?? [];
+    const groups = Map.groupBy(runs, run => run.left_out ? words.leftOut : textOf(text.work, run.work ?? 'unknown'));
+    const others = count - runs.filter(run => !run.left_out).length;
+    const lines = [...groups].flatMap(([heading, some]) => [
+      h('strong', {}, heading),
+      ...some.map(run => [this.#nameOf(run), dateAndClock(Number(run.scheduled_time)), zone(), run.work_detail]
+        .filter(Boolean).join(' · ')),
+    ]);
+    return others > 0 ? [...lines, text.others(number(others))] : lines;
+  }
+
+  /** The node goes on if the page is closed. @param {object} request @param {() => unknown} [undo] */
+  async #send(request, undo) {
+    const close = this.plan.changed < Many ? undefined : show(words.working, { stays: true });
+
+    /** @type {Answer} */
+    const result = await post('changeTasks', request).finally(close);
     const shown = this.#hasAsked ? this.plan.warnings ?? [] : [];
     const news = [
-      result.failure && words.stopped(result.failure),
       result.runs_now && words.starting(number(result.runs_now)),
-      ...this.refusalsOf(result),
+      ...this.#refusalsOf(result),
       ...firstOf(result.warnings?.filter(warning => !shown.includes(warning)) ?? []),
     ].filter(Boolean);
     say([this.words.done(this.#whatOf(result)), ...news].join(' · '), {
@@ -143,27 +204,25 @@ class Change {
       stays: news.length > 0 || result.changed > 1,
       undo: result.changed > 0 ? undo : undefined,
     });
+    return result.changed > 0;
   }
 
   /** @param {Answer} answer */
-  refusalsOf({ errors, refused }) {
-    return firstOf(errors.map(task => words.refused(nameOf(this.#known(task)), task.message)), refused);
+  #refusalsOf({ errors, refused }) {
+    return firstOf(errors.map(task => words.refused(this.#nameOf(task), task.message)), refused);
   }
 
   /** @param {Answer} answer */
   #whatOf({ changed, runs = 0, tasks }) {
     if (['retry', 'dismiss'].includes(this.action)) return words.runs(number(runs));
-    return changed === 1 ? nameOf(this.#known(tasks[0])) : words.tasks(number(changed));
+    return changed === 1 ? this.#nameOf(tasks[0]) : words.tasks(number(changed));
   }
 
   /** A row also has the title and the URL. @param {{ task_id: string }} task */
-  #known(task) {
-    return this.#rows.get(task.task_id) ?? task;
+  #nameOf(task) {
+    return nameOf(this.#rows.get(task.task_id) ?? task);
   }
 }
-
-/** @param {string} listed An element of task_ids in a plan. */
-const idOf = listed => listed.split(':')[0];
 
 /** @param {Pause} pause */
 const describe = ({ count = 0, paused_by: by, pause_user: user, pause_note: note, paused_until: end }) => [
@@ -173,12 +232,8 @@ const describe = ({ count = 0, paused_by: by, pause_user: user, pause_note: note
   note && `“${note}”`,
 ].filter(Boolean).join(' · ');
 
-/** Gives each task its note and its end again. @param {Pause[]} pauses */
-async function pauseAgain(pauses) {
-  for (const pause of pauses) {
-    const ids = (pause.task_ids ?? []).map(idOf);
-    const { changed, failure } = await carryOut('pause', ids, fieldsOfPause(pause));
-    if (failure) say(words.stopped(failure), { kind: 'warning' });
-    else say(text.done.paused(words.tasks(number(changed))));
-  }
+/** Gives the tasks their note and their end again. @param {string[]} task_ids @param {Pause} pause */
+async function pauseAgain(task_ids, pause) {
+  const result = await attempt('changeTasks', { action: 'pause', task_ids, ...fieldsOfPause(pause) });
+  if (result) say(text.done.paused(words.tasks(number(result.changed))));
 }

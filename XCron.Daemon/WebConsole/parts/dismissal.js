@@ -1,20 +1,19 @@
-// Dismisses times of a task, or of its whole chain. The node says when that needs "skip"; this module then asks.
+// Dismisses times of a task, or of its whole chain. The node plans each choice, and says when it needs "skip".
 
 import { ApiError, get, may, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text } from '../core/language.js';
-import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
+import { number, text } from '../core/language.js';
+import { askFirst, confirmLoss, say } from '../core/notices.js';
 import { words } from '../texts/outstanding.js';
-import { CallsAtOnce, chunks, firstOf, timeOf, workOf } from './actions.js';
-import { carryOut, planOf } from './bulk-calls.js';
+import { timeOf, workOf } from './actions.js';
 import { nameOf } from './runs.js';
 import { lineTo } from './steps.js';
 
 const MaxSteps = 200;
-const Once = 2;
 
 /** @typedef {import('./actions.js').Known} Known */
 /** @typedef {import('./actions.js').Wanted} Wanted */
+/** @typedef {keyof typeof words.reaches} Reach */
 
 /** A row with `missed` stands for the times beyond those that a task keeps. @param {Wanted[]} runs */
 export const countOf = runs => runs.reduce((sum, run) => sum + (run.missed ?? 1), 0);
@@ -28,105 +27,61 @@ export async function dismiss(task, runs) {
 
   // The next steps of a chain in order still owe the time, and block it. So the person must say what becomes of them.
   const blocksChain = Boolean(task.in_order && task.followers);
-  const reaches = reachesOf(task, isOne);
-  let reach = blocksChain ? '' : 'step';
+  const times = { [isOne ? 'scheduled_time' : 'until']: unix };
+  const step = await planOf(task, 'step', times);
+  const others = await Promise.allSettled(reachesOf(task, isOne).map(one => planOf(task, one, times)));
+  const plans = [step, ...others.flatMap(other => other.status === 'fulfilled' ? [other.value] : [])];
+  let chosen = blocksChain && plans.length > 1 ? undefined : step;
 
-  /** @param {keyof typeof words.reaches} one */
-  const drawReach = one => h('label', { class: 'check' },
-    h('input', { type: 'radio', name: 'reach', checked: one === reach, onclick: () => { reach = one; } }),
-    words.reaches[one] + (one === 'step' && blocksChain ? words.blocksChain : ''));
+  /** @param {typeof step} plan */
+  const drawReach = plan => h('label', { class: 'check' },
+    h('input', { type: 'radio', name: 'reach', checked: plan === chosen, onclick: () => { chosen = plan; } }),
+    words.reaches[plan.reach] + (plan === step && blocksChain ? words.blocksChain : ''));
   const ending = blocksChain ? words.neverSentInChain : task.in_order ? words.neverSent : words.endsRetries;
   const { choice, note } = await askFirst(() => ({
-    title: words.dismissTitle(number(countOf(runs)), nameOf(task)),
-    loss: (isOne ? words.one : words.until)(when) + ending,
+    title: words.dismissTitle(number(Math.max(step.answer.dismissed, countOf(runs))), nameOf(task)),
+    loss: [(isOne ? words.one : words.until)(when) + ending, ...step.answer.preview?.effects ?? []].join(' '),
     lines: isOne ? workOf(last) : [],
-    fields: reaches.length > 1 && reaches.map(drawReach),
-    isBlocked: !reach,
+    fields: plans.length > 1 && plans.map(drawReach),
+    isBlocked: !chosen,
     note: words.note,
     action: text.action.dismiss,
   }));
-  if (choice !== 'yes') return;
-  const request = { [isOne ? 'scheduled_time' : 'until']: unix, note: note || undefined };
-  await dismissFrom(task, reach, request, isOne ? when : words.upTo(when)).catch(sayFailure);
+  if (choice !== 'yes' || !chosen) return;
+
+  const lines = [isOne ? when : words.upTo(when)];
+  const skipping = { title: words.skipTitle, loss: words.skipLoss(nameOf(chosen.first)), lines, action: words.skip };
+  if (chosen.request.skip && !await confirmLoss(skipping)) return;
+
+  /** @type {Answers['dismissRun']} */
+  const answer = await post('dismissRun', { ...chosen.request, plan: chosen.answer.plan, note: note || undefined });
+  if (answer.dismissed || !answer.warnings) {
+    const left = task.watched && !answer.steps ? words.left(number(answer.outstanding)) : '';
+    say(words.dismissed(number(answer.dismissed)) + left);
+  }
+  if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
 }
 
-/** What a dismissal can mean for the other steps of a chain. @param {Known} task @param {boolean} isOne */
+/** What else a dismissal can mean for the other steps of a chain. @param {Known} task @param {boolean} isOne */
 function reachesOf({ watched, in_order, predecessor, followers }, isOne) {
-  /** @type {(keyof typeof words.reaches)[]} */
-  const reaches = ['step'];
+  /** @type {Reach[]} */
+  const reaches = [];
   if (followers && isOne && may.write) reaches.push('run');
   if ((watched || in_order) && (predecessor || followers)) reaches.push('dismiss');
   return reaches;
 }
 
-/** Dismisses exactly these runs, and none that fails meanwhile. @param {Run[]} runs Failed ones, of any tasks. */
-export async function dismissEach(runs) {
-  if (runs.length === 0) return say(words.dismissed('0'));
-  const plan = await planOf('dismiss', runs.filter(run => run.type === Once).map(run => run.task_id));
-  const { choice, note } = await askFirst({
-    title: words.dismissEachTitle(number(runs.length)),
-    loss: words.each,
-    lines: firstOf(runs.map(run => `${nameOf(run)} · ${dateAndClock(Number(run.scheduled_time))}`)),
-    note: words.note,
-    action: text.action.dismiss,
-  });
-  if (choice !== 'yes') return;
+/** @param {Known} task @param {Reach} reach @param {object} times */
+async function planOf(task, reach, times) {
+  const { task_id } = task;
+  const [first] = reach === 'dismiss' ? await lineTo(await get('queryTask', { task_id }), MaxSteps) : [task];
+  const request = { task_id: first.task_id, ...times, followers: reach === 'step' ? undefined : reach, skip: false };
 
-  let count = 0;
-  /** @type {Set<string>} */
-  const warnings = new Set();
-
-  /** Calls about one task would refuse each other. @param {Run[]} ofTask */
-  const dismissInTurn = async ofTask => {
-    for (const run of ofTask) {
-      const body = { task_id: run.task_id, scheduled_time: run.scheduled_time, note: note || undefined };
-      const answer = await post('dismissRun', body).catch(failure => {
-        if (!(failure instanceof ApiError)) throw failure;
-        return { dismissed: 0, warnings: [failure.message] };
-      });
-      count += answer.dismissed;
-      for (const warning of answer.warnings ?? []) warnings.add(nameOf(run) + text.colon + warning);
-    }
-  };
-  try {
-    const answer = await carryOut('dismiss', plan.task_ids, { note: note || undefined });
-    count += answer.runs ?? 0;
-    for (const warning of answer.warnings ?? []) warnings.add(warning);
-    for (const task of answer.errors) warnings.add(nameOf(task) + text.colon + task.message);
-    if (answer.failure) throw new Error(answer.failure);
-    const periodic = Map.groupBy(runs.filter(run => run.type !== Once), run => run.task_id);
-    for (const some of chunks([...periodic.values()], CallsAtOnce)) {
-      await Promise.all(some.map(dismissInTurn));
-    }
-  } finally {
-    say(words.dismissed(number(count)));
-    if (warnings.size > 0) say(firstOf([...warnings]).join(' '), { kind: 'warning' });
-  }
-}
-
-/** @param {Known} task @param {string} reach @param {object} request @param {string} when */
-async function dismissFrom(task, reach, request, when) {
-  const isChain = reach === 'dismiss';
-  const [first] = isChain ? await lineTo(await get('queryTask', { task_id: task.task_id }), MaxSteps) : [task];
-  const answer = await send(first, { ...request, followers: reach === 'step' ? undefined : reach }, when);
-  if (answer?.dismissed || answer && !answer.warnings) {
-    const left = task.watched && !isChain ? words.left(number(answer.outstanding)) : '';
-    say(words.dismissed(number(answer.dismissed)) + left);
-  }
-  if (answer?.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
-}
-
-/**
- * @param {Known} task @param {object} request @param {string} when
- * @returns {Promise<Answers['dismissRun'] | undefined>} Nothing if the reader does not want to skip.
- */
-async function send(task, request, when) {
-  const body = { task_id: task.task_id, ...request };
-  try {
-    return await post('dismissRun', body);
-  } catch (failure) {
+  /** @type {Answers['dismissRun']} */
+  const answer = await post('dismissRun', { ...request, dry_run: true }).catch(failure => {
     if (!(failure instanceof ApiError) || failure.reason !== 'skip_required') throw failure;
-    const question = { title: words.skipTitle, loss: words.skipLoss(nameOf(task)), lines: [when], action: words.skip };
-    return await confirmLoss(question) ? post('dismissRun', { ...body, skip: true }) : undefined;
-  }
+    request.skip = true;
+    return post('dismissRun', { ...request, dry_run: true });
+  });
+  return { reach, first, request, answer };
 }

@@ -9,10 +9,10 @@ import { sayFailure } from '../core/notices.js';
 export const pauseWithNote = task => import('./pause-note.js').then(part => part.askAndPause(task), sayFailure);
 
 /** @param {Known[]} tasks */
-export const runNow = tasks => import('./run-now.js').then(part => part.askAndRun(tasks), sayFailure);
+export const runNow = tasks => import('./run-now.js').then(part => part.askAndRun(tasks)).catch(sayFailure);
 
 /** @param {(part: typeof import('./repairs.js')) => Promise<void>} action */
-export const repair = action => import('./repairs.js').then(action).catch(sayFailure);
+const repair = action => import('./repairs.js').then(action).catch(sayFailure);
 
 /** @param {Known} task @param {Wanted} run */
 export const retry = (task, run) => repair(part => part.retry(task, run));
@@ -21,10 +21,8 @@ export const retry = (task, run) => repair(part => part.retry(task, run));
 export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
 
 /** @param {Known} task @param {Wanted[]} runs */
-export const dismiss = (task, runs) => import('./dismissal.js').then(part => part.dismiss(task, runs), sayFailure);
-
-/** @param {Run[]} runs */
-export const dismissEach = runs => import('./dismissal.js').then(part => part.dismissEach(runs)).catch(sayFailure);
+export const dismiss = (task, runs) =>
+  import('./dismissal.js').then(part => part.dismiss(task, runs)).catch(sayFailure);
 
 /** @param {Parameters<typeof import('./bulk.js').changeMany>} request */
 export const changeMany = (...request) =>

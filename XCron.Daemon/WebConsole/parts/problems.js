@@ -7,7 +7,7 @@ import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/problems.js';
 import { resume, resumeQueue } from './actions.js';
 import { drawProblems, findingsOf, problemOf } from './findings.js';
-import { backfill, changeMany, repair } from './on-demand.js';
+import { backfill, changeMany } from './on-demand.js';
 import { drawAction, drawLink, drawNextStep } from './remedies.js';
 import { linkTo } from './runs.js';
 
@@ -82,7 +82,7 @@ function drawButtons(found, after) {
   const forFamily = (action, label, filter) =>
     filter && drawAction(after, label, () => changeMany(action, { filter, found }));
 
-  const retryTask = () => repair(async part => part.retryTask(await get('queryTask', { task_id: run?.task_id })));
+  const retryTask = () => changeMany('retry', { filter: { task_ids: [run?.task_id] } });
   return (may.operate ? actions : []).map(({ action, filter }) => {
     switch (action) {
       case 'retry_all':

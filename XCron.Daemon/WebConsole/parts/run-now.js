@@ -1,76 +1,84 @@
 // "Run now": one more run, for the current time. For one repeating task, it can get a body of its own. A one-time task
 // that waits for its time gets no second run: its own run is moved to now.
 
-import { ApiError, post } from '../core/api.js';
+import { ApiError, get, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { duration, exact, now, number, text } from '../core/language.js';
+import { exact, now, number, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/run-now.js';
-import { change, firstOf, named, startsFollowers, unedited } from './actions.js';
+import { attempt, firstOf, named } from './actions.js';
 import { choice, textArea } from './form.js';
-import { isManual, nameOf } from './runs.js';
+import { nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
 
 /** @typedef {import('./actions.js').Known} Known */
 /** @typedef {import('./task-request.js').Values} Values */
 
-const Repeating = 1;
-const OneTime = 2;
+/** @typedef {{ task: Known, call: string, request: object, plan?: Answers['runTask'] }} Start */
 
 /** After these errors, the question must not invite a second run. */
-const MayHaveStarted = ['outcome_unknown', 'partly_written', 'internal_error'];
+const MayHaveStarted = ['outcome_unknown', 'partly_written', 'internal_error', 'concurrent_change'];
 
 /** @param {Known[]} tasks @returns {Promise<boolean>} Whether a run was started. */
 export async function askAndRun(tasks) {
-  const [{ type, callback }] = tasks;
-  if (tasks.length === 1 && type === Repeating && callback?.method !== 'GET') return askWithBody(tasks[0]);
-  if (!await confirmLoss(questionOf(tasks))) return false;
+  const results = await Promise.allSettled(tasks.map(task => planOf(task)));
+  const starts = results.flatMap(result => result.status === 'fulfilled' ? [result.value] : []);
+  const refusals = results.flatMap((result, index) =>
+    result.status === 'rejected' ? [nameOf(tasks[index]) + text.colon + result.reason.message] : []);
+  if (starts.length === 0) {
+    sayFailure(firstOf(refusals).join(' '));
+    return false;
+  }
 
-  // If such a task has run since it was shown, the node refuses the new time.
-  const agreed = await unedited(tasks);
-  const [moved, added] = [agreed.filter(awaitsItsTime), agreed.filter(task => !awaitsItsTime(task))];
-  const results = await Promise.all([
-    change('updateTask', moved, text.done.started, { fields: { format: '+0s' } }),
-    change('runTask', added, text.done.started),
-  ]);
-  return results.every(Boolean);
+  // The node refuses this plan unless the task takes a body of its own.
+  const withBody = tasks.length === 1 && starts[0].plan && await planOf(tasks[0], { body: '{}' }).catch(() => null);
+  if (withBody) return askWithBody(starts[0], withBody);
+  if (!await confirmLoss(questionOf(starts, refusals))) return false;
+
+  const answers = await Promise.all(starts.map(({ call, request }) => attempt(call, request)));
+  const started = starts.filter((_, index) => answers[index]).map(start => start.task);
+  if (started.length > 0) say(text.done.started(named(started)));
+  return started.length > 0;
 }
 
-/** @param {Known} task */
-const awaitsItsTime = ({ type, state }) => type === OneTime && state === 'scheduled';
-
-/** @param {Known[]} tasks @param {boolean} [hasOwnBody] */
-const questionOf = (tasks, hasOwnBody) => ({
-  title: words.title(named(tasks)),
-  loss: startOf(tasks)
-    + (tasks.some(task => startsFollowers(task, hasOwnBody)) ? text.send.followers : '')
-    + (tasks.length === 1 ? retriesOf(tasks[0]) : words.ownLimits),
-  lines: tasks.length > 1 ? firstOf(tasks.map(nameOf)) : [],
-  warning: !hasOwnBody && tasks.some(task => task.open_failure) && words.noRetry,
-  action: hasOwnBody ? words.action : text.action.run,
-});
-
-/** @param {Known[]} tasks */
-function startOf(tasks) {
-  const moved = tasks.filter(awaitsItsTime).length;
-  const added = tasks.length - moved;
-  return [added > 0 && words.now(number(added), exact(now())), moved > 0 && words.early(number(moved))]
-    .filter(Boolean).join(' ');
+/** @param {Known} task @param {object} [fields] Only for the dry run. @returns {Promise<Start>} */
+async function planOf(task, fields) {
+  const { task_id } = task;
+  try {
+    const plan = await post('runTask', { task_id, ...fields, dry_run: true });
+    return { task, call: 'runTask', request: { task_id, plan: plan.plan }, plan };
+  } catch (failure) {
+    if (!(failure instanceof ApiError) || failure.reason !== 'extra_required' || task.paused) throw failure;
+    const { revision } = await get('queryTask', { task_id });
+    return { task, call: 'updateTask', request: { task_id, format: '+0s', if_revision: revision } };
+  }
 }
 
-/** An extra run is owed to no due time, so even a task in order gives up on it. @param {Known} task */
-function retriesOf({ retry, type, in_order, next_run_time, predecessor, state }) {
-  if (!retry) return words.ownLimits;
-  if (retry.max_attempts === 1) return words.oneAttempt;
-  const limit = retry.for ? words.keepsTrying(duration(retry.for)) : words.attempts(retry.max_attempts);
-  if (in_order) return limit + words.unlikeScheduled;
-  const hasNextRun = type === Repeating && state !== 'paused' && (next_run_time || predecessor);
-  return hasNextRun ? limit + words.endsAtNextRun : limit;
+/** @param {Start[]} starts @param {string[]} [refusals] */
+function questionOf(starts, refusals = []) {
+  const added = starts.filter(start => start.plan).length;
+  const moved = starts.length - added;
+  const warnings = starts.flatMap(({ task, plan }) =>
+    (plan?.warnings ?? []).map(warning => starts.length > 1 ? nameOf(task) + text.colon + warning : warning));
+  return {
+    title: words.title(named(starts.map(start => start.task))),
+    loss: [
+      added > 0 && words.now(number(added), exact(now())),
+      moved > 0 && words.early(number(moved)),
+      ...starts.length === 1 ? starts[0].plan?.preview?.effects ?? [] : [words.ownLimits],
+    ].filter(Boolean).join(' '),
+    lines: starts.length > 1 ? firstOf(starts.map(start => nameOf(start.task))) : [],
+    warning: firstOf([...refusals, ...warnings]).join(' '),
+    action: text.action.run,
+  };
 }
 
-/** If the node refuses the body, the question comes again with what was typed. @param {Known} task */
-async function askWithBody(task) {
-  const stored = valuesOf(task);
+/**
+ * If the node refuses the body, the question comes again with what was typed.
+ * @param {Start} plain @param {Start} withBody
+ */
+async function askWithBody(plain, withBody) {
+  const stored = valuesOf(plain.task);
   let problem = '';
 
   /** @type {import('./form.js').Form} */
@@ -86,23 +94,24 @@ async function askWithBody(task) {
     const own = ownBodyOf(form.values, stored);
     const isWrong = own?.body !== undefined && !isJson(own.body);
     return {
-      ...questionOf([task], Boolean(own)),
+      ...questionOf([own ? withBody : plain]),
+      action: own ? words.action : text.action.run,
       isBlocked: isWrong,
       fields: [
         h('div', { class: 'body' },
           textArea(form, form.values.sends, { class: 'code-input', rows: 7 }),
           choice(form, 'sends', words.sends, words.bodies)),
         h('p', { class: isWrong || problem ? 'error' : own ? 'warning' : 'quiet', 'aria-live': 'polite' },
-          isWrong ? words.noJson : problem || (own ? limitsOf(task) : words.mayEdit)),
+          isWrong ? words.noJson : problem || (own ? words.ownBody : words.mayEdit)),
       ],
     };
   };
 
-  while (await confirmLoss(ask) && (await unedited([task])).length > 0) {
+  while (await confirmLoss(ask)) {
     const own = ownBodyOf(form.values, stored);
     try {
-      await post('runTask', { task_id: task.task_id, ...own });
-      say(text.done.started(nameOf(task)));
+      await post('runTask', { ...(own ? withBody : plain).request, ...own });
+      say(text.done.started(nameOf(plain.task)));
       return true;
     } catch (failure) {
       if (own && failure instanceof ApiError && !MayHaveStarted.includes(failure.reason)) {
@@ -115,10 +124,6 @@ async function askWithBody(task) {
   }
   return false;
 }
-
-/** @param {Known} task */
-const limitsOf = task =>
-  words.ownBody + (isManual(task) ? '' : words.settlesNothing + (task.followers ? words.noFollowers : ''));
 
 /**
  * Nothing if the body is still the task's. A text area turns every line break into \n, which is no change.

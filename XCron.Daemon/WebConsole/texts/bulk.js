@@ -36,15 +36,23 @@ const english = {
     button: 'Delete',
     done: (what = '') => `Deleted ${what}`,
   },
+  repeat: {
+    title: (what = '') => `Repeat ${what}?`,
+    loss: 'Each one keeps its scheduled time. Runs that were already repeated are left out.',
+    twice: 'The service cannot recognise a run with a new id, so work can be done twice.',
+    done: (what = '') => `Repeating ${what}`,
+  },
+  withNewId: 'Run with a new id…',
+  leftOut: 'Left out',
   choosePauses: ' The tasks have different pauses. Choose those that end.',
   pausedBy: (who = '') => `paused by ${who}`,
   until: (time = '') => `until ${time}`,
   note: 'Note (optional)',
   nothing: 'Nothing is left to change.',
-  progress: (done = '', all = '') => `${done} of ${all} done. Keep this page open.`,
+  tooMany: 'These are too many for one action. Narrow the search, or use the command line with --yes.',
+  working: 'The node is at work. It goes on if you close this page.',
   starting: (count = '') => `Runs that start now: ${count}`,
   refused: (what = '', why = '') => `Not changed: ${what}: ${why}`,
-  stopped: (why = '') => `It stopped before the end: ${why}`,
 };
 
 /** @type {typeof english} */
@@ -81,15 +89,23 @@ const chinese = {
     button: '删除',
     done: what => `已删除 ${what}`,
   },
+  repeat: {
+    title: what => `重新执行这 ${what}？`,
+    loss: '每一次都使用它原来的计划时间。已经重新执行过的不会再发送。',
+    twice: '服务无法识别使用新 ID 的执行，同一件事可能会做两遍。',
+    done: what => `正在重新执行 ${what}`,
+  },
+  withNewId: '用新的 ID 执行…',
+  leftOut: '暂不发送',
   choosePauses: '这些任务的暂停各不相同，请选择要结束哪些。',
   pausedBy: who => `由 ${who} 暂停`,
   until: time => `至 ${time}`,
   note: '备注（可不填）',
   nothing: '没有需要处理的任务。',
-  progress: (done, all) => `已完成 ${done} 个，共 ${all} 个。请不要关闭此页面。`,
+  tooMany: '数量太多，无法一次处理。请缩小搜索范围，或在命令行加上 --yes。',
+  working: '节点正在处理。关闭此页面后它也会继续。',
   starting: count => `${count} 次执行立即开始`,
   refused: (what, why) => `未处理 ${what}：${why}`,
-  stopped: why => `操作中途停止：${why}`,
 };
 
 export const words = language === 'zh' ? chinese : english;

@@ -154,7 +154,6 @@ export const chinese = {
     resumed: what => `已恢复 ${what}`,
     started: what => `已开始执行 ${what}`,
     removed: what => `已删除 ${what}`,
-    edited: what => `${what} 在显示之后被修改过，未作处理`,
     missed: count => `。跳过了 ${count} 次执行`,
     starts: time => `。立即开始 1 次执行，计划时间为 ${time}。`,
     noneStarts: '。没有立即开始的执行。',
@@ -168,7 +167,6 @@ export const chinese = {
 
   send: {
     makeUp: '立即发送',
-    followers: '任务链的后续步骤会照常接着执行。',
     testTitle: '发送测试？',
     test: target => `将立即发送 1 次真实的回调：${target}`,
     send: '发送',

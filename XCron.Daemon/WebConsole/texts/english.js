@@ -159,7 +159,6 @@ export const english = {
     resumed: (what = '') => `Resumed ${what}`,
     started: (what = '') => `Started ${what}`,
     removed: (what = '') => `Deleted ${what}`,
-    edited: (what = '') => `Left ${what} alone: edited since it was shown`,
     missed: (count = '') => `. ${count} ${count === '1' ? 'run was' : 'runs were'} skipped`,
     starts: (time = '') => `. One run starts now, for ${time}.`,
     noneStarts: '. Nothing starts now.',
@@ -173,7 +172,6 @@ export const english = {
 
   send: {
     makeUp: 'Run it now',
-    followers: ' The next steps of its chain follow as usual.',
     testTitle: 'Send a test?',
     test: (target = '') => `This sends 1 real callback now: ${target}`,
     send: 'Send',

@@ -4,8 +4,6 @@ import { language } from '../core/language.js';
 
 const english = {
   outstanding: 'outstanding',
-  dismissEachTitle: (count = '') => count === '1' ? 'Dismiss 1 run?' : `Dismiss ${count} runs?`,
-  each: 'They no longer count as problems, and nothing is sent. Dismiss only work that is done or not needed.',
   dismissTitle: (count = '', what = '') =>
     `Dismiss ${count} ${count === '1' ? 'run' : 'runs'} of ${what}?`,
   one: (time = '') => `xcron stops waiting for a success for ${time}.`,
@@ -37,8 +35,6 @@ const english = {
 /** @type {typeof english} */
 const chinese = {
   outstanding: '逾期',
-  dismissEachTitle: count => `忽略这 ${count} 次执行？`,
-  each: '它们不再算作问题，也不会发送回调。请只忽略已另行处理或不再需要的工作。',
   dismissTitle: (count, what) => `忽略 ${what} 的 ${count} 次执行？`,
   one: time => `xcron 不再等待 ${time} 的执行成功。`,
   until: time => `xcron 不再等待 ${time} 及更早的执行成功。`,
