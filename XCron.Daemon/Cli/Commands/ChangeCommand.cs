@@ -6,6 +6,7 @@ using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Times;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -168,7 +169,7 @@ internal sealed class ChangeCommand(string verb)
         var done = cli.IsDryRun || plan.Changed == 0
             ? AsResult(cli, plan)
             : await cli.AskAndChangeAsync(request, plan, $"Delete {what}?");
-        foreach (var task in tasks.IntersectBy(done.Tasks.Select(static one => one.TaskId), static one => one.TaskId))
+        foreach (var task in tasks.IntersectBy(done.Tasks.Select(IdOf), static task => task.TaskId))
         {
             var running = task.State == "running" ? " A run is still in progress." : "";
             Say(cli, cli.IsDryRun ? $"Would delete {task.Label}." : $"Deleted {task.Label}.{running}");
@@ -176,10 +177,19 @@ internal sealed class ChangeCommand(string verb)
 
         if (done.Changed > done.Tasks.Count)
             Say(cli, $"And {Words.Number(done.Changed - done.Tasks.Count)} more.");
-        if (done.Unchanged > 0)
-            cli.Terminal.Warn($"deleted or replaced by somebody else meanwhile: {Words.Count(done.Unchanged, "task")}");
-        return done;
+
+        // A task that is gone may have been replaced, so its name can still be there. That must not pass as a success.
+        var listsAll = done.Changed + done.Refused == done.Tasks.Count + done.Errors.Count;
+        var gone =
+            from task in tasks.ExceptBy(done.Tasks.Concat(done.Errors).Select(IdOf), static task => task.TaskId)
+            select new MatchedTask { TaskId = task.TaskId, Name = task.Text("name"), Message = ActionRefusals.IsGone };
+        return done with
+        {
+            Unchanged = 0, Refused = done.Refused + done.Unchanged, Errors = [.. done.Errors, .. listsAll ? gone : []],
+        };
     }
+
+    private static string IdOf(MatchedTask task) => task.TaskId;
 
     private static JsonObject Only(IEnumerable<TaskResponse> tasks) =>
         new() { ["task_ids"] = new JsonArray([.. tasks.Select(static task => (JsonNode)task.TaskId)]) };

@@ -248,6 +248,9 @@ internal static class ActionRefusals
         "the task was edited, paused or resumed after it was shown, so it was left alone",
         "任务在显示之后被修改、暂停或恢复过，因此未作处理");
 
+    public static readonly Wording IsGone =
+        new("the task was deleted or replaced after it was shown", "任务在显示之后被删除或替换了");
+
     public static Wording SomeChanged(object? count, object? error) => new(
         "{0} tasks were changed; repeat the call for the others. It stopped at: {1}",
         "已修改 {0} 个任务，其余的请再操作一次。中断原因：{1}",
