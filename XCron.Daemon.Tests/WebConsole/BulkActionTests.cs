@@ -13,10 +13,11 @@ internal sealed class BulkActionTests
         var node = await daemons.StartOneAsync();
         await CreateAsync("edited", "@yearly");
         await using var page = await Browser.OpenAsync(node.HttpAddress);
+        page.ExpectedError = "409";
 
         await page.GoToAsync("/tasks");
         await ConfirmAfterEditAsync("Run now", "first");
-        await page.SeesAsync("edited since it was shown");
+        await page.SeesAsync("edited, paused or resumed after it was shown");
         await CreateAsync("head", "@yearly");
         await CreateAsync("middle", "@after head");
         await CreateAsync("tail", "@after middle");

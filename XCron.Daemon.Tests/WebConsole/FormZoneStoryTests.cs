@@ -127,7 +127,7 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
             """);
 
         await Tab.GoToAsync($"/tasks/{id}");
-        await Tab.ClickAndConfirmAsync("Run now", "stops after at most 2 attempts. Only scheduled runs are retried");
+        await Tab.ClickAndConfirmAsync("Run now", "stops after at most 2 attempts.");
 
         await Eventually.HoldsAsync(
             async () => (await QueryAsync("settle")).GetProperty("run_count").GetInt32() == 1, () => Server.Output);

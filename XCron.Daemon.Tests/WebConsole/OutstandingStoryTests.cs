@@ -113,7 +113,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.ClickAndConfirmAsync("Dismiss", "21 January 2025");
         await Expect(Tab.Page.Locator("#runs .status").First).ToHaveTextAsync("dismissed");
         await Tab.ClickAsync("Send anyway");
-        await Tab.SeesAsync("This run was dismissed");
+        await Tab.SeesAsync("This time was dismissed");
         await Tab.ClickAsync("Cancel");
 
         Receiver.Answer = static _ => HttpStatusCode.OK;
@@ -125,7 +125,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Server.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
 
         await Tab.SeesAsync("Retrying 18 runs");
-        await Tab.SeesAsync("1 no longer needed it");
+        await Tab.SeesAsync("1 fewer than planned");
         var sent = (await Receiver.WaitForAsync(times.Length + 18)).Skip(times.Length);
         Assert.That(sent.Select(static call => call.ScheduledSeconds), Is.EqualTo(times[2..^1]));
         await Tab.GoToAsync("/failures");
@@ -142,7 +142,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
 
         await Tab.ClickAsync("Retry");
         await Expect(Tab.Page.Locator("dialog")).Not.ToContainTextAsync("twice");
-        await Tab.ClickAndConfirmAsync("Run with a new id…", "work can be done twice");
+        await Tab.ClickAndConfirmAsync("Run with a new id…", "may do the work twice");
 
         Assert.That((await Receiver.WaitForAsync(2)).Select(static call => call.RunId), Is.Unique);
     }

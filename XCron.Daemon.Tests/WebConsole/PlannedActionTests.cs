@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using Microsoft.Playwright;
@@ -40,7 +41,7 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
     }
 
     [Test]
-    public async Task More_tasks_than_fit_into_one_call_are_deleted_except_those_that_came_after_the_question()
+    public async Task Thousands_of_tasks_are_deleted_except_those_that_came_after_the_question()
     {
         foreach (var family in (string[])["a", "b", "c"])
             await CreateAsync(family, 700, "+1d");
@@ -92,6 +93,52 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         await Receiver.WaitForAsync(32 + 14);
         await WaitForFailuresAsync(32);
         Assert.That(Receiver.Callbacks, Has.Count.EqualTo(32 + 14));
+    }
+
+    [Test]
+    public async Task On_a_slow_network_each_button_and_its_yes_write_once_despite_a_double_click()
+    {
+        const string Once = """ "retry": {"max_attempts": 1} """;
+        await CreateAsync("job", 2, "@yearly", Once);
+        await CreateAsync("order", 3, "+1s", Once);
+        await WaitForFailuresAsync(3);
+        var writes = new ConcurrentQueue<string>();
+        Tab.Page.Request += (_, request) =>
+        {
+            if (request.PostData?.Contains("dry_run") == false)
+                writes.Enqueue(request.Url.Split('/')[^1]);
+        };
+        foreach (var call in (string[])["runTask", "retryRun", "dismissRun", "changeTasks", "pauseTask", "resumeTask"])
+            await SlowDownAsync(call);
+
+        await Tab.GoToAsync("/tasks/job/0");
+        await Tab.Page.Locator("#summary .menu summary").ClickAsync();
+        await TwiceAsync("Run now", "Started job/0");
+        await TwiceAsync("Retry", "attempt 2");
+        await TwiceAsync("Dismiss", "Dismissed 1");
+        await TwiceAsync("Pause", "Paused job/0", asks: false);
+        await TwiceAsync("Resume", "Resumed job/0", asks: false);
+        await Tab.GoToAsync("/");
+        await TwiceAsync("Dismiss all", "Dismissed 3 runs");
+        foreach (var (button, result) in ((string, string)[])[("Pause", "Paused 2"), ("Delete", "Deleted 2")])
+        {
+            await Tab.GoToAsync("/tasks?type=1");
+            await Tab.Page.Locator("#tasks thead input").CheckAsync();
+            await TwiceAsync(button, result, asks: button == "Delete");
+        }
+
+        Assert.That(
+            string.Join(' ', writes),
+            Is.EqualTo("runTask retryRun dismissRun pauseTask resumeTask changeTasks changeTasks changeTasks"));
+
+        async Task TwiceAsync(string button, string result, bool asks = true)
+        {
+            await Tab.Button(button).DblClickAsync();
+            if (asks)
+                await Dialog.Locator("button[value=yes]").DblClickAsync();
+            await Tab.Page.Mouse.MoveAsync(0, 0);
+            await Tab.SeesAsync(result);
+        }
     }
 
     [Test]

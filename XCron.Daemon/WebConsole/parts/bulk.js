@@ -194,7 +194,9 @@ class Change {
     /** @type {Answer} */
     const result = await post('changeTasks', request).finally(close);
     const shown = this.#hasAsked ? this.plan.warnings ?? [] : [];
+    const fewer = (this.plan.runs ?? 0) - (result.runs ?? 0);
     const news = [
+      fewer > 0 && words.fewer(number(fewer)),
       result.runs_now && words.starting(number(result.runs_now)),
       ...this.#refusalsOf(result),
       ...firstOf(result.warnings?.filter(warning => !shown.includes(warning)) ?? []),

@@ -16,6 +16,9 @@ import { valuesOf } from './task-request.js';
 
 /** @typedef {{ task: Known, call: string, request: object, plan?: Answers['runTask'] }} Start */
 
+const Repeating = 1;
+const OneTime = 2;
+
 /** After these errors, the question must not invite a second run. */
 const MayHaveStarted = ['outcome_unknown', 'partly_written', 'internal_error', 'concurrent_change'];
 
@@ -30,9 +33,10 @@ export async function askAndRun(tasks) {
     return false;
   }
 
-  // The node refuses this plan unless the task takes a body of its own.
-  const withBody = tasks.length === 1 && starts[0].plan && await planOf(tasks[0], { body: '{}' }).catch(() => null);
-  if (withBody) return askWithBody(starts[0], withBody);
+  const [{ type, callback }] = tasks;
+  if (tasks.length === 1 && type === Repeating && callback?.method !== 'GET') {
+    return askWithBody(starts[0], await planOf(tasks[0], { body: '{}' }));
+  }
   if (!await confirmLoss(questionOf(starts, refusals))) return false;
 
   const answers = await Promise.all(starts.map(({ call, request }) => attempt(call, request)));
@@ -44,14 +48,13 @@ export async function askAndRun(tasks) {
 /** @param {Known} task @param {object} [fields] Only for the dry run. @returns {Promise<Start>} */
 async function planOf(task, fields) {
   const { task_id } = task;
-  try {
-    const plan = await post('runTask', { task_id, ...fields, dry_run: true });
-    return { task, call: 'runTask', request: { task_id, plan: plan.plan }, plan };
-  } catch (failure) {
-    if (!(failure instanceof ApiError) || failure.reason !== 'extra_required' || task.paused) throw failure;
+  if (task.type === OneTime && task.state === 'scheduled') {
     const { revision } = await get('queryTask', { task_id });
     return { task, call: 'updateTask', request: { task_id, format: '+0s', if_revision: revision } };
   }
+
+  const plan = await post('runTask', { task_id, ...fields, dry_run: true });
+  return { task, call: 'runTask', request: { task_id, plan: plan.plan }, plan };
 }
 
 /** @param {Start[]} starts @param {string[]} [refusals] */

@@ -51,6 +51,7 @@ const english = {
   nothing: 'Nothing is left to change.',
   tooMany: 'These are too many for one action. Narrow the search, or use the command line with --yes.',
   working: 'The node is at work. It goes on if you close this page.',
+  fewer: (count = '') => `${count} fewer than planned`,
   starting: (count = '') => `Runs that start now: ${count}`,
   refused: (what = '', why = '') => `Not changed: ${what}: ${why}`,
 };
@@ -104,6 +105,7 @@ const chinese = {
   nothing: '没有需要处理的任务。',
   tooMany: '数量太多，无法一次处理。请缩小搜索范围，或在命令行加上 --yes。',
   working: '节点正在处理。关闭此页面后它也会继续。',
+  fewer: count => `比计划少 ${count} 次`,
   starting: count => `${count} 次执行立即开始`,
   refused: (what, why) => `未处理 ${what}：${why}`,
 };
