@@ -112,7 +112,7 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
             await SlowDownAsync(call);
 
         await Tab.GoToAsync("/tasks/job/0");
-        await Tab.Page.Locator("#summary .menu summary").ClickAsync();
+        await Tab.Page.Locator("main .menu summary").ClickAsync();
         await TwiceAsync("Run now", "Started job/0");
         await TwiceAsync("Retry", "attempt 2");
         await TwiceAsync("Dismiss", "Dismissed 1");
