@@ -57,7 +57,7 @@ internal sealed class FailureLogTests
         for (var number = 1; number <= Failures; number++)
             runs.RunEnded(Task, Failure(number));
 
-        runs.EndWithdrawn(Task.Id, Failures);
+        runs.EndWithdrawn(Task.Id, Failure(Failures));
         runs.RunEnded(Task, Failure(Failures) with { Status = RunStatus.Ok });
 
         Assert.That(runs.ForgottenUntilMs(onlyFailed), Is.EqualTo(1000));

@@ -12,6 +12,17 @@ internal record struct Outcomes(int Ok, int Failed, int Skipped, int Late)
         Skipped += other.Skipped;
         Late += other.Late;
     }
+
+    /// <summary>No count falls below 0: after a restart, a run that its task has forgotten was never counted.</summary>
+    public void Add(RunStatus status, int runs)
+    {
+        if (status == RunStatus.Ok)
+            Ok = Math.Max(0, Ok + runs);
+        else if (status == RunStatus.Failed)
+            Failed = Math.Max(0, Failed + runs);
+        else
+            Skipped = Math.Max(0, Skipped + runs);
+    }
 }
 
 /// <summary>
@@ -37,18 +48,15 @@ internal sealed class OutcomeCounts
             return;
         ref var counts = ref _steps[step % Steps];
         counts.Late += isLate ? 1 : 0;
-        switch (status)
-        {
-            case RunStatus.Ok:
-                counts.Ok++;
-                break;
-            case RunStatus.Failed:
-                counts.Failed++;
-                break;
-            default:
-                counts.Skipped++;
-                break;
-        }
+        counts.Add(status, 1);
+    }
+
+    /// <summary>Takes back the outcome of a run that will end again. A run that has started late stays late.</summary>
+    public void Remove(long scheduledMs, RunStatus status)
+    {
+        var step = scheduledMs / StepMs;
+        if (TryMakeRoom(step))
+            _steps[step % Steps].Add(status, -1);
     }
 
     public void Add(OutcomeCounts other)

@@ -103,12 +103,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
-    public void EndWithdrawn(TaskId task, long sequence)
+    public void EndWithdrawn(TaskId task, FinishedRun run)
     {
         lock (_lock)
         {
-            _latest.Remove(task, sequence);
-            _failed.Remove(task, sequence);
+            _latest.Remove(task, run.Sequence);
+            _failed.Remove(task, run.Sequence);
+            _outcomes.Remove(run.ScheduledMs, run.Status);
         }
     }
 

@@ -31,8 +31,8 @@ internal static class ChainRewind
         {
             foreach (var (_, sequence) in tables.Failures.Between(id, nowMs + 1, long.MaxValue))
             {
-                tables.Failures.Forget(id, sequence);
-                tables.Observers.EndWithdrawn(id, sequence);
+                if (tables.Failures.Find(id, sequence) is { } failed)
+                    tables.WithdrawEndedRun(id, failed);
             }
 
             var task = tables.Find(id)!;

@@ -38,17 +38,16 @@ internal static class RestoredFailures
         var endedRuns = account.Runs.Select(static run => run.Ended).OfType<FinishedRun>();
         foreach (var run in endedRuns.Reverse())
         {
-            var isListedForSuccessor = log.Find(successor.Id, run.Sequence) is not null;
-            var isListedForReplaced = log.Find(replaced, run.Sequence) is not null;
-            if (isListedForReplaced)
+            var listedForSuccessor = log.Find(successor.Id, run.Sequence);
+            if (log.Find(replaced, run.Sequence) is { } listedForReplaced)
             {
-                tables.WithdrawEndedRun(replaced, run.Sequence);
-                if (!isListedForSuccessor && account.At(run.ScheduledMs).IsUnsettled)
+                tables.WithdrawEndedRun(replaced, listedForReplaced);
+                if (listedForSuccessor is null && account.At(run.ScheduledMs).IsUnsettled)
                     log.RunEnded(successor, run, tables.Version);
             }
 
-            if (run.Status == RunStatus.Ok && isListedForSuccessor)
-                tables.WithdrawEndedRun(successor.Id, run.Sequence);
+            if (run.Status == RunStatus.Ok && listedForSuccessor is not null)
+                tables.WithdrawEndedRun(successor.Id, listedForSuccessor);
             else if (run.IsDismissed)
                 log.Mark(successor.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
         }

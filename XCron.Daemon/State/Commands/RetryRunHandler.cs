@@ -25,7 +25,7 @@ internal static class RetryRunHandler
             case ManualRunVerdict.Known { Run: var run }:
                 return Ok(new ChangeResult(record.Id, run.Sequence) { Running = run.IsOpen, Existing = true });
             case ManualRunVerdict.Reopen { Run: var run }:
-                tables.WithdrawEndedRun(record.Id, run.Sequence);
+                tables.WithdrawEndedRun(record.Id, run);
                 Store(ReopenRules.Reopen(record, run, command.NowMs, tables.Version));
                 return Retried(run.Sequence, run.ScheduledMs);
             case ManualRunVerdict.Hasten { Run: var run }:

@@ -68,8 +68,9 @@ internal static class RunTaskHandler
             // same id, so it is that run again. It inherits what the service may have done, and leaves the log of
             // failures.
             run = WorkRules.Begin(account, run);
-            if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence))
-                tables.WithdrawEndedRun(record.Id, sequence);
+            if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence)
+                && tables.Failures.Find(record.Id, sequence) is { } failed)
+                tables.WithdrawEndedRun(record.Id, failed);
         }
 
         var addsBody = !body.IsEmpty && record.OwnBodies?.Find(scheduledMs) is null;

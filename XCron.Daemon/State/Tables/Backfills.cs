@@ -299,7 +299,7 @@ internal sealed class Backfills(StateTables tables)
             return;
         }
 
-        tables.WithdrawEndedRun(task.Id, failed.Sequence);
+        tables.WithdrawEndedRun(task.Id, failed);
 
         // A reopened run belongs to the backfill only if it is the step's stopped run. So it is made that first.
         var awaited = task with { Backfill = (task.Backfill ?? BackfillState.None) with { StoppedRun = failed } };

@@ -63,7 +63,7 @@ internal interface IStateObserver
     }
 
     /// <summary>A run that had ended is open again, or has succeeded after all. Called before TaskChanged.</summary>
-    void EndWithdrawn(TaskId task, long sequence)
+    void EndWithdrawn(TaskId task, FinishedRun run)
     {
     }
 
@@ -209,10 +209,10 @@ internal sealed class StateObservers
             observer.TaskMoved(id);
     }
 
-    public void EndWithdrawn(TaskId task, long sequence)
+    public void EndWithdrawn(TaskId task, FinishedRun run)
     {
         foreach (var observer in _observers)
-            observer.EndWithdrawn(task, sequence);
+            observer.EndWithdrawn(task, run);
     }
 
     public void FailureRelisted(TaskRecord deleted, FinishedRun run)

@@ -208,10 +208,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>A run is about to be opened again, so the lists of ended runs drop it.</summary>
-    public void WithdrawEndedRun(TaskId task, long sequence)
+    public void WithdrawEndedRun(TaskId task, FinishedRun run)
     {
-        Failures.Forget(task, sequence);
-        observers.EndWithdrawn(task, sequence);
+        Failures.Forget(task, run.Sequence);
+        observers.EndWithdrawn(task, run);
     }
 
     /// <summary>Marks the runs of these times in the log of failures, and in the record that it returns.</summary>
@@ -341,7 +341,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (hadFailed)
             Failures.Forget(after.Id, corrected!.Sequence);
         if (corrected is not null)
-            observers.EndWithdrawn(after.Id, corrected.Sequence);
+            observers.EndWithdrawn(after.Id, corrected);
         foreach (var run in FormerRules.PassedOn(ended.AsSpan(), after, Version))
         {
             var wasFailing = !run.HasOwnBody && before.ScheduledFailure is not null;
