@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Contract;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Api;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -287,6 +288,23 @@ internal sealed class JournalTests : IDisposable
 
         var tasks = (await _world.GetAsync("listTasks?paused_by=http_410")).GetProperty("tasks");
         Assert.That(tasks.EnumerateArray().Single().GetProperty("name").GetString(), Is.EqualTo("job"));
+    }
+
+    [TestCase(ClusterVersion.V09, ExpectedResult = "")]
+    [TestCase(ClusterVersion.V011, ExpectedResult = "pause job 10")]
+    public async Task<string> A_pause_by_410_has_one_entry_once_all_nodes_write_it(ClusterVersion version)
+    {
+        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.Gone) };
+        await world.CreateAsync("job", Every10);
+        await world.CreateAsync("order", "+1s");
+
+        await world.PassAsync(11);
+        await world.DoAsync("runTask", """{"name": "job"}""");
+        await world.PassAsync(1);
+
+        var changes = (await world.GetAsync("listChanges?by=http_410")).GetProperty("changes").EnumerateArray();
+        return string.Join(", ", changes.Select(static change =>
+            $"{change.GetProperty("action")} {change.GetProperty("name")} {SecondsOf(change, "time"):0}"));
     }
 
     [TestCase("""{"name": "job", "note": ["why"]}""", "at most 200 characters")]

@@ -293,4 +293,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>The incident of a node, a calendar or the memory stores its values, and not only a text.</summary>
     public static Rule FindingsInIncidents => new(ClusterVersion.V011);
+
+    /// <summary>The journal has an entry when a service pauses its task with HTTP 410.</summary>
+    public static Rule PausesByServicesInJournal => new(ClusterVersion.V011);
 }

@@ -1,4 +1,5 @@
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -29,6 +30,9 @@ internal static class FinishHandler
                 continue;
 
             tables.Change(record, after);
+            var hasPaused = after.Phase == TaskPhase.Paused && record.Phase != TaskPhase.Paused;
+            if (hasPaused && tables.Version.Has(Rule.PausesByServicesInJournal))
+                tables.Changes.NotePauseByService(after);
             recorded++;
         }
 

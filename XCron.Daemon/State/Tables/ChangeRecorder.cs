@@ -91,6 +91,18 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         Note(ChangeAction.Run, task, entry);
     }
 
+    /// <summary>The command that records the response has no author, so the entry is written at once.</summary>
+    public void NotePauseByService(TaskRecord task)
+    {
+        if (task.Pause is not { } pause)
+            return;
+        var entry = new ChangeEntry
+        {
+            Action = ChangeAction.Pause, TaskId = task.Id.Value, Name = task.Definition.Name,
+        };
+        Add(entry, new Author { By = pause.By, TimeMs = pause.TimeMs });
+    }
+
     public void NoteUpdate(TaskRecord before, TaskRecord after) =>
         Note(ChangeAction.Update, after, details: null, before.DefinitionBytes);
 

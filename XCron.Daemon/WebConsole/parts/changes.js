@@ -59,7 +59,7 @@ export function drawChange(change, format, subject) {
   const { action, by, user, note, count, scheduled_time, until, fields = [] } = change;
   const facts = [
     subject,
-    (by || user) && words.by(whoOf(by, user)),
+    by === 'http_410' ? words[by] : (by || user) && words.by(whoOf(by, user)),
     !subject && Number(count) > 1 && words.among(number(Number(count))),
     scheduled_time && [words.scheduled, time(scheduled_time, format)],
     until && [action === 'pause' ? words.ends : words.until, time(until, format)],
