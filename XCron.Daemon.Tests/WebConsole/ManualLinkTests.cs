@@ -19,22 +19,20 @@ internal sealed partial class ManualLinkTests
     ];
 
     [Test]
-    public void The_server_has_the_target_of_every_link_that_the_console_shows()
+    public void The_server_has_the_target_of_every_link_on_every_page()
     {
-        // For other targets, the console shows the text of the link without a link.
-        var isShown = new Regex(IncludedInScript().Match(Read("/XCron.Daemon/WebConsole/pages/manual.js")).Value);
         var links =
             from page in Embedded
             where page.EndsWith(".md", StringComparison.Ordinal)
             from link in Link().Matches(Read(page))
             let target = new Uri(new Uri($"http://manual{page}"), link.Groups["target"].Value)
-            let isImage = link.Groups["image"].Success
-            where target.Host == "manual" && (isImage || isShown.IsMatch(target.AbsolutePath))
+            where target.Scheme != Uri.UriSchemeHttps
             select (page, path: target.AbsolutePath);
         var shown = links.ToArray();
 
         Assert.That(shown, Has.Length.AtLeast(500));
         Assert.That(shown.Where(static link => !Console.Serves($"/console/0{Folder}{link.path}")), Is.Empty);
+        Assert.That(shown.Where(static link => !ConsoleFiles.IsPage(Folder + link.path)), Is.Empty, "after a reload");
     }
 
     [Test]
@@ -43,9 +41,6 @@ internal sealed partial class ManualLinkTests
 
     private static string Read(string path) => File.ReadAllText(DocumentsTests.Root + path);
 
-    [GeneratedRegex(@"(?<=const Included = /).*(?=/;)")]
-    private static partial Regex IncludedInScript();
-
-    [GeneratedRegex(@"(?<image>!)?\[[^\]]*\]\((?<target>[^)\s]+)\)")]
+    [GeneratedRegex(@"\[[^\]]*\]\((?<target>[^)\s]+)\)")]
     private static partial Regex Link();
 }

@@ -105,7 +105,7 @@ internal sealed partial class ConsoleFiles
 
     /// <summary>
     /// The module that app.js opens for a path, or null. A path that contains "/xcron/" is taken for a call of the API,
-    /// even if it begins like the page of a task or of the manual.
+    /// even if it begins like the page of a task or of the manual. Only a file of the manual can have such a folder.
     /// </summary>
     private static string? PageOf(string path) => path.TrimEnd('/').Split('/') switch
     {
@@ -116,7 +116,8 @@ internal sealed partial class ConsoleFiles
         ["", "runs", _] => "run",
         ["", var page and ("tasks" or "queues" or "failures" or "changes" or "calendar" or "calendars" or "alerts"
             or "services" or "cluster" or "runs")] => page,
-        ["", "manual", ..] when !path.Contains("/xcron/", StringComparison.Ordinal) => "manual",
+        ["", "manual", ..] when Path.HasExtension(path) || !path.Contains("/xcron/", StringComparison.Ordinal) =>
+            "manual",
         _ => null,
     };
 

@@ -6,9 +6,6 @@ import { redraw } from '../core/router.js';
 import { search, sectionsOf } from '../parts/manual-search.js';
 import { drawMarkdown } from '../parts/markdown.js';
 
-/** The files of the repository that the node has. */
-const Included = /^\/(docs\/(?!internals\/).*\.\w+|(XCron\.Client|clients\/java)\/README\w*\.md)$/;
-
 await loadStyles(new URL('manual.css', import.meta.url));
 
 /** @typedef {{ heading: string, pages: { title: string, path: string }[] }} Part */
@@ -18,8 +15,8 @@ const fileAt = path => new URL(`../manual${path}`, import.meta.url).href;
 
 /** Empty if the node has no such file. @param {string} path */
 async function read(path) {
-  const response = Included.test(path) && await fetch(fileAt(path));
-  return response && response.ok ? response.text() : '';
+  const response = await fetch(fileAt(path));
+  return response.ok ? response.text() : '';
 }
 
 /** @param {string} folder That of the language. @returns {Promise<Part[]>} */
@@ -37,7 +34,7 @@ function drawFile(path, source) {
   const resolve = (target, isImage) => {
     const { protocol, pathname, hash } = new URL(target, `file://${path}`);
     if (protocol !== 'file:') return protocol === 'https:' && !isImage ? target : undefined;
-    return isImage ? fileAt(pathname) : Included.test(pathname) ? `/manual${pathname}${hash}` : undefined;
+    return isImage ? fileAt(pathname) : `/manual${pathname}${hash}`;
   };
 
   if (!source) return h('h1', {}, text.manual.missing);
