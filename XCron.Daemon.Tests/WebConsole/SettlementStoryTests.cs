@@ -194,7 +194,7 @@ internal sealed class SettlementStoryTests
 
         await files.SetInputFilesAsync(FileOf("open.txt", string.Join('\n', weekdays)));
         await _page.SeesAsync("open.txt looks like trading days");
-        await files.SetInputFilesAsync(FileOf("year.txt", "2097-12-25"));
+        await files.SetInputFilesAsync(FileOf("year.csv", "Date,Name\r\n2097-12-25,Christmas Day"));
         await Expect(end).ToHaveValueAsync("2097-12-31");
         await files.SetInputFilesAsync(FileOf("single.txt", "2098-12-24"));
         await _page.SeesAsync("Days after the end do not count");

@@ -23,6 +23,9 @@ const Doubt = new RegExp('班|工作|交易|[开開][市盘]|[营營営][业業]
 /** Words that lead to the next date. */
 const Connection = /([-–—~至到…:/(]|\.\.|\b(to|through|until|till|from|for|of))$|\([^)]*$/i;
 
+/** The header of a table with only dates and their names. Other columns could say that a day is a working day. */
+const Header = /^\s*"?(date|日期)"?( *[,;\t] *"?(name|名称)"?)?[,; \t]*(?=[\r\n])/i;
+
 /** @typedef {[string, 'off' | 'on']} Day */
 
 /** @param {File} file @returns {Promise<{ name: string, days: Day[], through?: string }>} @throws {Error} */
@@ -34,7 +37,8 @@ export async function readDays(file) {
   /** @type {Map<string, Day[1]>} */
   const days = new Map();
   if (!Dates.test(content)) throw new Error(words.unknownFile(name));
-  content.split(/\r\n?|\n/).forEach((line, index) => readLine(`${name}:${index + 1}`, line.split('#')[0], days));
+  const lines = content.replace(Header, header => header.replace(/[^\r\n]/g, '')).split(/\r\n?|\n/);
+  lines.forEach((line, index) => readLine(`${name}:${index + 1}`, line.split('#')[0], days));
   if (days.size === 0) throw new Error(words.unknownFile(name));
   const daysOff = [...days.keys()].filter(date => days.get(date) === 'off').sort();
   if (skipWeekends(daysOff) && !/\d[\s,;"]+(off\b|休)/i.test(content)) throw new Error(words.tradingDays(name));
