@@ -11,7 +11,7 @@ internal static class UnusedFields
 
     private static readonly string[] OfRetry = [.. OnlyOfRetry, "scheduled_time", "plan", "preview"];
     private static readonly string[] OfResume = ["missed", "runs_now"];
-    private static readonly string[] OfDryRun = ["dry_run", "changes"];
+    private static readonly string[] OfDryRun = ["dry_run", "changes", "next_runs"];
     private static readonly string[] OfListedRuns = ["repair", "caution", "outstanding_since", "cause"];
 
     private static readonly string[] OfTask =
@@ -25,7 +25,8 @@ internal static class UnusedFields
     public static string[] Of(string call) => call switch
     {
         "createTask" => ["changes.effect"],
-        "updateTask" or "deleteTask" => [.. OfRetry, .. OfResume, "existing", "changes.effect"],
+        "updateTask" => [.. OfRetry, .. OfResume, "existing", "changes.effect"],
+        "deleteTask" => [.. OfRetry, .. OfResume, "existing", "changes.effect", "next_runs"],
         "pauseTask" => [.. OfRetry, .. OfResume, .. OfDryRun, "existing"],
         "resumeTask" => [.. OfRetry, .. OfDryRun, "existing"],
         "runTask" => [.. OnlyOfRetry, .. OfResume, .. OfDryRun],

@@ -231,6 +231,80 @@ internal sealed class ListHistoryTests : IDisposable
         Assert.That($"{page.GetProperty("warnings")}", Does.Contain("keep = 0"));
     }
 
+    [Test]
+    public async Task A_failed_row_says_whether_it_was_repaired_or_dismissed_also_after_its_task_is_gone()
+    {
+        foreach (var name in (string[])["bad/left", "bad/retried", "bad/dismissed"])
+            await _world.CreateAsync(name, "+1s", Once);
+        await _world.PassAsync(2);
+
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.DoAsync("retryRun", $$"""{"run_id": "{{_world.CallsOf("bad/retried")[0].RunId}}"}""");
+        await _world.DoAsync("changeTasks", """{"action": "dismiss", "name_prefix": "bad/dismissed"}""");
+        await _world.PassAsync(1);
+        await _world.DoAsync("deleteTask", """{"name": "bad/retried"}""");
+
+        Assert.That(
+            await RowsAsync("status=failed", "name repaired dismissed"),
+            Is.EquivalentTo(["bad/left  ", "bad/retried True ", "bad/dismissed  True"]));
+    }
+
+    [Test]
+    public async Task A_failure_is_repaired_by_a_later_run_for_its_time_but_not_by_an_earlier_one(
+        [Values("listHistory", "listRuns")] string call)
+    {
+        var fails = JobWorld.Always(HttpStatusCode.InternalServerError);
+        _world.Respond = fails;
+        await _world.CreateAsync("bad", "+1s", Once);
+        await _world.PassAsync(2);
+
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.DoAsync("runFailed", """{"since": 1}""");
+        await _world.PassAsync(1);
+        _world.Respond = fails;
+        await _world.DoAsync("runTask", """{"name": "bad"}""");
+        await _world.PassAsync(1);
+
+        Assert.That(RowsOf(await _world.GetAsync($"{call}?status=failed"), "repaired"), Is.EqualTo(["", "True"]));
+    }
+
+    [TestCase("UNPAID", "order/1/cancel")]
+    [TestCase("order/*/cancel", "order/1/cancel order/2/cancel")]
+    [TestCase("cancel*order", "")]
+    [TestCase("ship", "order/2/ship")]
+    public async Task A_search_finds_runs_by_their_title_or_family(string typed, string names)
+    {
+        await _world.CreateAsync("order/1/cancel", "+1s", """ "title": "Is it unpaid?" """);
+        await _world.CreateAsync("order/2/cancel", "+1s");
+        await _world.CreateAsync("order/2/ship", "+1s");
+        await _world.PassAsync(2);
+
+        foreach (var call in (string[])["listHistory", "listRuns"])
+        {
+            var found = RowsOf(await _world.GetAsync($"{call}?q={typed}"), "name");
+            Assert.That(string.Join(' ', found.Order()), Is.EqualTo(names), call);
+        }
+    }
+
+    [Test]
+    public async Task A_title_that_very_many_tasks_have_finds_the_run_of_each()
+    {
+        const string Title = """ "title": "unpaid" """;
+        for (var half = 0; half < 2; half++)
+        {
+            var waiting = Enumerable.Range(0, HistoryQuery.MaxTitledTasks)
+                .Select(number => JobWorld.TaskOf($"later/{half}/{number}", "+1d", Title));
+            await _world.DoAsync("createTasks", $$"""{"tasks": [{{string.Join(',', waiting)}}]}""");
+        }
+
+        await _world.CreateAsync("other", "+1s");
+        for (var number = 0; number < 20; number++)
+            await _world.CreateAsync($"order/{number}", "+1s", Title);
+        await _world.PassAsync(2);
+
+        Assert.That(await RowsAsync("q=unpaid", "name"), Has.Length.EqualTo(20).And.All.StartWith("order/"));
+    }
+
     private static string[] RowsOf(JsonElement page, string fields) =>
     [
         .. page.GetProperty("runs").EnumerateArray().Select(row => string.Join(

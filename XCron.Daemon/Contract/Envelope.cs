@@ -51,6 +51,8 @@ internal static class ResponseTexts
         "With existing: the state of that task. One of scheduled, waiting, running, paused, completed, failed, "
         + "expired.";
     public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
+    public const string Repaired =
+        "For a failed run: true if its scheduled time has succeeded since. xcron knows the last 10,000 such repairs.";
     public const string Reason = "The error as a stable word for programs.";
 
     public const string Field = "The path of the request's field that is wrong, such as callback.url, if there is one.";

@@ -43,6 +43,12 @@ internal sealed record PastRunResponse
     [Description("The time for which the run was scheduled.")]
     public required Moment ScheduledTime { get; init; }
 
+    [Description(ResponseTexts.Repaired)]
+    public bool Repaired { get; init; }
+
+    [Description("For a failed run: true if it was dismissed. xcron knows that of the last 10,000 failures.")]
+    public bool Dismissed { get; init; }
+
     [Description("When its last attempt started.")]
     public required Moment? StartTime { get; init; }
 

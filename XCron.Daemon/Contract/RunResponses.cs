@@ -154,6 +154,9 @@ internal sealed record TaskRunResponse : RunResponse
     [Description("For a run of a one-time task that has an error: its family, such as order/*/cancel.")]
     public string? Family { get; init; }
 
+    [Description(ResponseTexts.Repaired)]
+    public bool Repaired { get; init; }
+
     [Description("The task's type, 1 or 2.")]
     public required int Type { get; init; }
 

@@ -12,6 +12,10 @@ internal abstract record ResponseWithChanges : ResponseWithWarnings
 
     [Description("Only for such a dry run: what would change.")]
     public IReadOnlyList<ApplyChange>? Changes { get; init; }
+
+    [Description("For the dry run of a create or an update: the next due times of the task, at most five. They have no "
+        + "jitter, and ignore a pause.")]
+    public IReadOnlyList<Moment>? NextRuns { get; init; }
 }
 
 /// <summary>The data of createTask.</summary>

@@ -44,11 +44,11 @@ internal sealed class AuditFields
 
     private static readonly Dictionary<Type, AuditFields> OfData = new()
     {
-        [typeof(CreateResponse)] = new("task_id existing state replaced dry_run", ("changes", Change)),
+        [typeof(CreateResponse)] = new("task_id existing state replaced dry_run next_runs", ("changes", Change)),
         [typeof(CreateManyResponse)] = new("", ("results", new("code reason field task_id existing state replaced"))),
         [typeof(ChangeResponse)] = new(
             "task_id running run_id existing missed runs_now scheduled_time repair owed settled forgotten dismissed "
-            + "started remaining left_out dry_run",
+            + "started remaining left_out dry_run next_runs",
             ("changes", Change), ("preview", Preview)),
         [typeof(ChangeTasksResponse)] = new(
             "dry_run changed unchanged refused runs_now runs task_ids",

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Warnings;
@@ -61,13 +62,22 @@ internal sealed class CreateTaskEndpoint(
         return null;
     }
 
-    private static Task RespondAsync(HttpContext context, Guid requestId, CreateOutcome created, bool isDryRun)
+    private Task RespondAsync(HttpContext context, Guid requestId, CreateOutcome created, bool isDryRun)
     {
         // Usually the response has only the id of the new task, and is written without a response object.
         if (created.IsPlain && !isDryRun)
             return ResponseWriter.CreatedAsync(context, requestId, created.Task);
         var response = created.ToResponse();
-        return ResponseWriter.DataAsync(
-            context, requestId, isDryRun ? response with { DryRun = true, Changes = created.Changes ?? [] } : response);
+        if (isDryRun)
+        {
+            response = response with
+            {
+                DryRun = true,
+                Changes = created.Plan is { } plan ? TaskDifference.OfOnly(plan) : [],
+                NextRuns = NextRuns.Of(state, created.Plan?.After ?? state.Tasks.Find(created.Task)),
+            };
+        }
+
+        return ResponseWriter.DataAsync(context, requestId, response);
     }
 }

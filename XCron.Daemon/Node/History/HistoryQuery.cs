@@ -9,6 +9,9 @@ namespace XCron.Daemon.Node.History;
 /// <remarks>since and until are compared with <see cref="TimeOf"/>.</remarks>
 internal sealed record HistoryQuery : RunSelector
 {
+    /// <summary>If more tasks have a matching title, their rows are frequent enough to find without a list.</summary>
+    public const int MaxTitledTasks = 1000;
+
     public HistoryQuery()
     {
     }
@@ -38,6 +41,15 @@ internal sealed record HistoryQuery : RunSelector
     /// <summary>The prefix of names to which the key of the caller is limited.</summary>
     public string Team { get; init; } = "";
 
+    /// <summary>Rows have no title. This returns the title that a task has now, or null if it is gone.</summary>
+    public Func<long, string?>? TitleOf { get; init; }
+
+    /// <summary>
+    /// The ids of the tasks whose title has <see cref="RunSelector.Part"/>. The list is cut if it is longer than
+    /// <see cref="MaxTitledTasks"/>.
+    /// </summary>
+    public IReadOnlyList<long> TitledTasks { get; init; } = [];
+
     /// <summary>
     /// The time by which since and until select a row. It is the scheduled time, unless the row ended before that, as
     /// when Friday's run is deleted on Monday. So no row has ended before its time, and a search since Wednesday can
@@ -52,7 +64,7 @@ internal sealed record HistoryQuery : RunSelector
         && ((TaskId, Name) is (0, "") || row.TaskId == TaskId || (Name.Length > 0 && row.Name == Name))
         && (Run == 0 || row.Run == Run) && (Status == HistoryStatus.Unspecified || row.Status == Status)
         && row.Name.StartsWith(Team, StringComparison.Ordinal)
-        && MatchesTask((TaskType)row.Type, row.Name, row.Url, QueueOf(row))
+        && MatchesTask((TaskType)row.Type, row.Name, row.Url, QueueOf(row), TitleOf?.Invoke(row.TaskId))
         && Covers(TimeOf(row.ScheduledMs, row.EndedMs), TimeOf(Math.Max(row.ScheduledMs, row.UntilMs), row.EndedMs))
         && row.EndedMs >= EndedSinceMs && row.EndedMs < EndedUntilMs;
 }

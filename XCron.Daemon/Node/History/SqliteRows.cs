@@ -146,8 +146,13 @@ internal static class SqliteRows
             yield return ("min(coalesce(scheduled_ms, 0), coalesce(ended_ms, 0)) < ?", [query.UntilMs]);
         if (query.EndedUntilMs != long.MaxValue)
             yield return ("coalesce(ended_ms, 0) < ?", [query.EndedUntilMs]);
-        if (query.Part.Length > 0)
-            yield return (@"coalesce(name, url) LIKE ? ESCAPE '\'", [$"%{Literal(query.Part)}%"]);
+        if (query.Part.Length > 0 && query.TitledTasks.Count <= HistoryQuery.MaxTitledTasks)
+        {
+            var titled = string.Join(", ", query.TitledTasks);
+            yield return ($@"(coalesce(name, url) LIKE ? ESCAPE '\' OR task_id IN ({titled}))",
+                [$"%{Literal(query.Part).Replace('*', '%')}%"]);
+        }
+
         (string Column, string Prefix)[] prefixes =
         [
             ("name", query.NamePrefix), ("name", query.Team), ("url", query.UrlPrefix),

@@ -103,7 +103,7 @@ internal sealed record TaskRun
     /// <summary>Null for a periodic task.</summary>
     public string? FamilyName => Type == TaskType.OneShot ? Family.Of(Name, Url) : null;
 
-    public bool IsOfTaskIn(RunSelector selector) => selector.MatchesTask(Type, Name, Url, Queue);
+    public bool IsOfTaskIn(RunSelector selector) => selector.MatchesTask(Type, Name, Url, Queue, Title);
 
     public bool IsIn(RunSelector selector) => selector.Covers(ScheduledMs, LastScheduledMs)
         && (Ended?.EndMs ?? 0) >= selector.EndedSinceMs && IsOfTaskIn(selector);

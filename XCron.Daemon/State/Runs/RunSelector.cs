@@ -24,7 +24,10 @@ internal record RunSelector
 
     public string UrlPrefix { get; init; } = "";
 
-    /// <summary>A part of the name, or of the URL if the task has no name. The case does not matter.</summary>
+    /// <summary>
+    /// A part of the title or the name, or of the URL if the task has no name. The case does not matter. A * stands for
+    /// any text, so a family finds its tasks.
+    /// </summary>
     public string Part { get; init; } = "";
 
     /// <summary>The first scheduled time that is selected.</summary>
@@ -38,14 +41,29 @@ internal record RunSelector
     /// <summary>No run that matches has ended earlier.</summary>
     public long BeginMs => Math.Max(SinceMs, EndedSinceMs);
 
-    public bool MatchesTask(TaskType type, string name, string url, string queue) =>
+    public bool MatchesTask(TaskType type, string name, string url, string queue, string? title) =>
         (Type is null || Type == type)
         && (Queue is null || Queue == queue)
         && name.StartsWith(NamePrefix, StringComparison.Ordinal)
         && HasUrlPrefix(url)
-        && (name.Length > 0 ? name : url).Contains(Part, StringComparison.OrdinalIgnoreCase)
+        && (HasPart(name.Length > 0 ? name : url) || HasPart(title))
         && (Match is null || (type == TaskType.OneShot && NamePattern.Matches(Match, name, url)))
         && (Family is null || (type == TaskType.OneShot && Contract.Family.Of(name, url) == Family));
+
+    /// <summary>Whether the text has the words between the stars of <see cref="Part"/>, in their order.</summary>
+    public bool HasPart(ReadOnlySpan<char> text)
+    {
+        foreach (var range in Part.AsSpan().Split('*'))
+        {
+            var word = Part.AsSpan(range);
+            var index = text.IndexOf(word, StringComparison.OrdinalIgnoreCase);
+            if (index < 0)
+                return false;
+            text = text[(index + word.Length)..];
+        }
+
+        return true;
+    }
 
     /// <summary>Whether one of the scheduled times from the first to the last is within since and until.</summary>
     public bool Covers(long firstMs, long lastMs) => lastMs >= SinceMs && firstMs < UntilMs;

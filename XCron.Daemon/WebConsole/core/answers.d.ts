@@ -96,22 +96,23 @@ interface UpcomingRow {
 }
 
 interface Run {
-  task_id: string; name?: string; title?: string; family?: string; type: number; url: string; queue?: string;
-  run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number;
-  status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean;
-  in_doubt?: boolean; caution?: string; work?: string; work_detail?: string; missed?: number; missed_until?: string;
-  outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null;
-  error_kind?: string; error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null;
-  accept_time?: string; heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string;
-  log_url?: string; own_body?: boolean; after_run_id?: string; earlier_attempts?: TaskLastRun[];
+  task_id: string; name?: string; title?: string; family?: string; repaired?: boolean; type: number; url: string;
+  queue?: string; run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null;
+  attempt?: number; status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime;
+  dismissed?: boolean; in_doubt?: boolean; caution?: string; work?: string; work_detail?: string; missed?: number;
+  missed_until?: string; outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null;
+  error?: string | null; error_kind?: string; error_text?: string; address?: string; answer?: string; warning?: string;
+  node?: string | null; accept_time?: string; heartbeat_time?: string; progress?: number; message?: string;
+  worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
+  earlier_attempts?: TaskLastRun[];
 }
 
 interface PastRun {
   task_id: string; name?: string; type: number; run_id: string | null; status: string; scheduled_time: string;
-  start_time: string | null; end_time: string | null; attempt: number; http_status: number | null; error: string | null;
-  error_kind?: string; error_text?: string; work?: string; message?: string; worker?: string; url: string;
-  queue?: string; node?: string; missed?: number; missed_until?: string; dismissed_until?: string; by?: string;
-  user?: string; note?: string;
+  repaired?: boolean; dismissed?: boolean; start_time: string | null; end_time: string | null; attempt: number;
+  http_status: number | null; error: string | null; error_kind?: string; error_text?: string; work?: string;
+  message?: string; worker?: string; url: string; queue?: string; node?: string; missed?: number; missed_until?: string;
+  dismissed_until?: string; by?: string; user?: string; note?: string;
 }
 
 interface MemberMachine {
@@ -175,7 +176,7 @@ interface CreateTaskAnswerChanges {
 
 interface CreateTaskAnswer {
   task_id: string; existing?: boolean; state?: string; replaced?: boolean; dry_run?: boolean;
-  changes?: CreateTaskAnswerChanges[]; warnings?: string[];
+  changes?: CreateTaskAnswerChanges[]; next_runs?: string[]; warnings?: string[];
 }
 
 interface CreateTasksAnswerResults {
@@ -191,7 +192,7 @@ interface UpdateTaskAnswer {
   task_id: string; running: boolean; run_id?: string; existing?: boolean; missed?: number; runs_now?: string;
   scheduled_time?: string; repair?: string; owed?: boolean; settled?: boolean; forgotten?: boolean; dismissed?: boolean;
   started?: number; remaining?: number; left_out?: number; plan?: string; preview?: PlanPreview; dry_run?: boolean;
-  changes?: CreateTaskAnswerChanges[]; warnings?: string[];
+  changes?: CreateTaskAnswerChanges[]; next_runs?: string[]; warnings?: string[];
 }
 
 interface ChangeTasksAnswerPauses {

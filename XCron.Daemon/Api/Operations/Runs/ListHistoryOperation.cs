@@ -6,9 +6,12 @@ using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.History;
+using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -117,6 +120,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         // The id also finds the rows from before a rename.
         if (query.Name.Length > 0 && state.Tasks.FindByName(query.Name) is { } task)
             query = query with { TaskId = task.Id.Value };
+        if (query.Part.Length > 0)
+            query = WithTitles(query);
         var page = history is null
             ? new HistoryPage { Error = "this node has [history] keep = 0" }
             : await history.FindAsync(query, request.Limit, caller.Aborted);
@@ -168,6 +173,23 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     private static long NumberOf(string digits) =>
         long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) ? value : -1;
 
+    private HistoryQuery WithTitles(HistoryQuery query)
+    {
+        List<long> titled = [];
+        using var scan = new TaskScan(state.Tasks) { OnlyPeriodic = query.Type == TaskType.Periodic };
+        while (titled.Count <= HistoryQuery.MaxTitledTasks && scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (query.HasPart(task.Definition.Title))
+                titled.Add(task.Id.Value);
+        }
+
+        return titled.Count == 0 ? query : query with
+        {
+            TitledTasks = titled, TitleOf = id => state.Tasks.Find(new TaskId(id))?.Definition.Title,
+        };
+    }
+
     /// <summary>Whether the history reaches back as far as the query does.</summary>
     private bool IsComplete(HistoryQuery query, HistorySpan newest)
     {
@@ -188,6 +210,10 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         RunId = row.Run == 0 ? null : RunId.Format(new TaskId(row.TaskId), row.Run),
         Status = Statuses[(int)row.Status - 1],
         ScheduledTime = new Moment(row.ScheduledMs),
+        Repaired = row.Status == HistoryStatus.Failed
+            && state.Tasks.Failures.IsRepaired(new TaskId(row.TaskId), row.ScheduledMs, row.EndedMs),
+        Dismissed = row.Status == HistoryStatus.Failed
+            && state.Tasks.Failures.Find(new TaskId(row.TaskId), row.Run) is { IsDismissed: true },
         StartTime = Moment.OrNull(row.StartedMs),
         EndTime = Moment.OrNull(row.EndedMs),
         Attempt = row.Attempts,

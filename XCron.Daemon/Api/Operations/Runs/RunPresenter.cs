@@ -43,6 +43,8 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
             Name = ResponseValue.OrNull(run.Name),
             Title = run.Title,
             Family = shown.Error is null ? null : run.FamilyName,
+            Repaired = run.Ended is { IsFailure: true } failed
+                && state.Tasks.Failures.IsRepaired(run.Task, failed.ScheduledMs, failed.EndMs),
             Queue = run.Queue == TaskQueue.Default ? null : run.Queue,
             EarlierAttempts = earlier.Length == 0 ? null : earlier.Select(attempt => Of(run.Task, run.Name, attempt)),
         };

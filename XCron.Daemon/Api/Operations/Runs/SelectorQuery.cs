@@ -13,7 +13,8 @@ internal static class SelectorQuery
 
     public static readonly Field PartField = new("q", FieldType.Text, FieldRefusals.Characters(MaxPartChars))
     {
-        Doc = "A part of the task's name, or of its URL if it has no name. The case of A to Z does not matter.",
+        Doc = "A part of the task's title or name, or of its URL if it has no name. The case of A to Z does not "
+            + "matter. A * stands for any text, as in the family order/*/cancel.",
     };
 
     /// <summary>Returns the error, or null.</summary>

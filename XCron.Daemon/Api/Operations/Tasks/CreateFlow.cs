@@ -104,7 +104,7 @@ internal sealed class CreateFlow(
             : CreateTasksHandler.Refuse(state.Tasks, entry, state.Tasks.Order, out _);
         return CreateOutcome.Of(new StepResult(code, holder?.Id ?? default, false)) with
         {
-            Changes = TaskDifference.OfOnly(PlannedTask.OfCreate(task, former: null)),
+            Plan = PlannedTask.OfCreate(task, former: null),
         };
     }
 }

@@ -29,8 +29,8 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>Whether if_exists has changed or replaced a task.</summary>
     public bool IsReplaced { get; init; }
 
-    /// <summary>What a dry run would change. Null for a real call.</summary>
-    public ApplyChange[]? Changes { get; init; }
+    /// <summary>What a dry run would change. Null for a real call, and if the task stays as it is.</summary>
+    public PlannedTask? Plan { get; init; }
 
     /// <summary>Whether a task with a different definition has this name.</summary>
     public bool IsNameTaken => Error is { Reason: ApiReason.NameTaken };

@@ -68,7 +68,7 @@ internal sealed class TaskReplacement(
 
         var effects = ChangeEffects.OfOnly(state, planned!);
         if (isDryRun)
-            return OfChanged(planned!, default, effects) with { Changes = TaskDifference.OfOnly(planned!) };
+            return OfChanged(planned!, default, effects) with { Plan = planned };
 
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(batch));
         var mayBeApplied = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown;

@@ -79,10 +79,10 @@ internal sealed class UpdateTaskOperation(
         if (update is null)
         {
             // The request changes nothing, so there is no command.
-            return ChangePresenter.ResponseOf(record.ToChangeResult(), TaskWarnings.Of(record.Definition)) with
-            {
-                DryRun = request.IsDryRun, Changes = request.IsDryRun ? [] : null,
-            };
+            var response = ChangePresenter.ResponseOf(record.ToChangeResult(), TaskWarnings.Of(record.Definition));
+            return request.IsDryRun
+                ? response with { DryRun = true, Changes = [], NextRuns = NextRuns.Of(state, record) }
+                : response;
         }
 
         using var memory = new MemoryReservation(budget);
@@ -123,7 +123,7 @@ internal sealed class UpdateTaskOperation(
 
         return error is not null ? error : ChangePresenter.ResponseOf(record.ToChangeResult(), warnings) with
         {
-            DryRun = true, Changes = TaskDifference.OfOnly(planned),
+            DryRun = true, Changes = TaskDifference.OfOnly(planned), NextRuns = NextRuns.Of(state, planned.After),
         };
     }
 
