@@ -73,6 +73,32 @@ internal sealed class InOrderStoryTests
     }
 
     [Test]
+    public async Task After_the_dismissal_of_only_the_middle_step_the_third_is_shown_as_blocking()
+    {
+        await using var receiver = await CallbackReceiver.StartAsync();
+        receiver.Answer = static call => call.Path == "/2" ? HttpStatusCode.BadGateway : HttpStatusCode.OK;
+        await using var daemons = new DaemonGroup();
+        var daemon = await daemons.StartOneAsync();
+        await using var page = await Browser.OpenAsync(daemon.HttpAddress);
+        await ImportAsync($"{daemon.HttpAddress}", $"{receiver.Url}", """ "name": "book", "format": "@after check" """);
+        await receiver.WaitForAsync(2);
+
+        await page.GoToAsync("/tasks/2");
+        await page.ClickAsync("Dismiss");
+        await page.Page.GetByLabel("Only in this step").CheckAsync();
+        await page.ConfirmAsync("hold back all later runs");
+        await page.SeesAsync("Dismissed 1");
+
+        var cells = page.Page.Locator("#grid a.cell");
+        await Expect(cells).ToHaveTextAsync(["✓", "…", "…", "–", "…", "…", "!", "…", "…"]);
+        await cells.Nth(6).ClickAsync();
+        await Expect(page.Page.Locator(".chosen")).ToContainTextAsync("skipped");
+        await Expect(page.Page.Locator(".step .end")).ToContainTextAsync(["succeeded", "dismissed", "blocks later"]);
+        await Expect(page.Page.GetByText("blocks later runs")).ToHaveCountAsync(2);
+        Assert.That(await page.FindBarriersAsync(), Is.Empty);
+    }
+
+    [Test]
     public async Task The_grid_shows_a_day_without_a_run_and_can_run_a_range()
     {
         await using var receiver = await CallbackReceiver.StartAsync();
@@ -117,7 +143,8 @@ internal sealed class InOrderStoryTests
     }
 
     /// <summary>Three nights of January 2020 that wait, so that the test does not wait for the clock.</summary>
-    private static async Task ImportAsync(string node, string service)
+    /// <param name="lastStep">The fields of a follower, in place of the monthly task.</param>
+    private static async Task ImportAsync(string node, string service, string? lastStep = null)
     {
         const string Watch = """ "timezone": "UTC", "end_at": "2020-01-03T12:00:00Z", "done_within": 60 """;
         using var http = new HttpClient();
@@ -125,13 +152,15 @@ internal sealed class InOrderStoryTests
             '\n',
             LineOf(1, "due_time", "01T01", $""" "name": "night", "format": "0 1 * * *", {Watch} """),
             LineOf(2, "create_time", "01T00", """ "name": "check", "format": "@after night" """),
-            LineOf(3, "due_time", "03T03", $""" "format": "0 3 3 1 *", "needs": ["check"], {Watch} """)));
+            lastStep is null
+                ? LineOf(3, "due_time", "03T03", $""" "format": "0 3 3 1 *", "needs": ["check"], {Watch} """)
+                : LineOf(3, "create_time", "01T00", lastStep)));
         using var response = await http.PostAsync(new Uri(new Uri(node), "/xcron/import?paused=false"), lines);
         Assert.That(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
 
         string LineOf(int id, string field, string time, string task) => $$"""
             {"task_id": "{{id}}", "{{field}}": "2020-01-{{time}}:00:00Z", "ledger": {"done_within": 60},
-            "task": {"type": 1, {{task}}, "in_order": true, "callback": {"url": "{{service}}"},
+            "task": {"type": 1, {{task}}, "in_order": true, "callback": {"url": "{{service}}/{{id}}"},
             "retry": {"max_attempts": 2, "min_backoff": 3600, "max_backoff": 3600} } }
             """.ReplaceLineEndings(" ");
     }

@@ -7,7 +7,7 @@ import { words } from '../texts/chain.js';
 import { retry } from './on-demand.js';
 import { runAt } from './run-list.js';
 import { drawLength, drawProgress, drawStatus, errorOf, needsRepair, nameOf, statusOf } from './runs.js';
-import { lineTo, stepsAround } from './steps.js';
+import { blocksAt, lineTo, stepsAround } from './steps.js';
 
 /** Each step costs two calls with every refresh. */
 const MaxSteps = 30;
@@ -36,7 +36,7 @@ class Steps extends Question {
     /** @param {Task} task @returns {Promise<Step>} */
     const stepOf = async task => {
       const [found, ...followers] = await Promise.all([
-        time && runAt(task.task_id, time),
+        time && runAt(task.task_id, time, task.watched),
         ...steps.slice(1).filter(step => step.predecessor === task.task_id).map(stepOf),
       ]);
       return { task, run: found?.run, isForgotten: Boolean(found?.isForgotten), followers };
@@ -76,6 +76,7 @@ export function openChain(id, view) {
         before && condition && h('small', {}, words[condition === 'fails' ? 'fails' : 'ends'](nameOf(before.task))),
         h('span', { class: 'end' },
           task.paused && drawStatus('paused'),
+          run && blocksAt(task, steps.data?.time ?? '') && h('span', { class: 'error' }, words.blocks),
           run ? [drawProgress(run), h('small', { class: 'wide-only' }, drawLength(run)), drawStatus(statusOf(run))]
             : h('span', { class: 'quiet' },
               step.isForgotten ? words.forgotten : isUnneeded ? words.unneeded : words.notStarted),

@@ -23,10 +23,10 @@ const OldestTimes = 8;
 /** @extends {Question<'runAt'>} */
 class RunAt extends Question {
   /** @override @param {Record<string, any>} parameters */
-  async *answers({ id, unix, isInOrder }) {
-    const found = await runAt(id, unix);
-    if (isInOrder && !found.run) {
-      const { runs } = await get('listRuns', { task_id: id, status: 'due', since: unix, limit: LatestTimes });
+  async *answers({ task: { task_id, watched, in_order }, unix }) {
+    const found = await runAt(task_id, unix, watched);
+    if (in_order && !found.run) {
+      const { runs } = await get('listRuns', { task_id, status: 'due', since: unix, limit: LatestTimes });
       found.run = runs.find((/** @type {Run} */ run) => covers(run, unix));
     }
     yield found;
@@ -40,8 +40,7 @@ export function openDays(view) {
 
   return {
     /** @param {Task} task @param {'ask' | 'refresh'} how */
-    load: async ({ task_id: id, in_order }, how) =>
-      view.chosen && chosen[how]({ id, unix: view.chosen, isInOrder: in_order ? 1 : 0 }),
+    load: async (task, how) => view.chosen && chosen[how]({ task, unix: view.chosen }),
 
     /** @param {Task} task @param {Run[] | null} runs Its history, unless the grid shows that. @param {Run[]} owed */
     draw: (task, runs, owed) => [

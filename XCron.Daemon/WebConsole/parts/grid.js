@@ -9,7 +9,7 @@ import { words as ofChain } from '../texts/chain.js';
 import { words } from '../texts/grid.js';
 import { covers } from './run-list.js';
 import { isBehind, linkTo, nameOf, statusOf } from './runs.js';
-import { lineTo, stepsAround } from './steps.js';
+import { blocksAt, lineTo, stepsAround } from './steps.js';
 
 /** Each row costs up to five calls with every refresh. */
 const MaxRows = 20;
@@ -22,10 +22,10 @@ const BadExpression = 1010;
 /** Each state has a sign, so that it does not depend on colour. */
 const Signs = {
   ok: '✓', failed: '✕', retrying: '↻', running: '▸', waiting: '…', dismissed: '–', skipped: '»', cancelled: '⊘',
-  forgotten: '?', gap: '∅',
+  forgotten: '?', gap: '∅', blocks: '!',
 };
 
-const Names = { ...text.state, ...text.outcome, forgotten: ofChain.forgotten, gap: words.gap };
+const Names = { ...text.state, ...text.outcome, forgotten: ofChain.forgotten, blocks: ofChain.blocks, gap: words.gap };
 
 /** @typedef {keyof typeof Signs} State */
 /** @typedef {{ date: string, unix: string, times: Map<string, string> }} Column `times` is by the head of a chain. */
@@ -213,6 +213,9 @@ function stateAt({ task, runs, isComplete, gaps }, unix, rows) {
   const run = runs.find(one => covers(one, unix));
   if (run) {
     const status = /** @type {State | 'due'} */ (statusOf(run));
+
+    // These two look harmless, but nothing goes on until a person acts.
+    if (['skipped', 'cancelled'].includes(status) && blocksAt(task, unix)) return 'blocks';
     return status === 'due' ? 'waiting' : status;
   }
 

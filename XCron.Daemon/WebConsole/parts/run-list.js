@@ -5,7 +5,8 @@ import { h } from '../core/elements.js';
 import { duration, exact, now, text, textOf, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
 import {
-  drawLength, drawMissed, drawProgress, drawStatus, errorOf, failureOf, isBodyForgotten, isRetriable, statusOf,
+  drawLength, drawMissed, drawProgress, drawStatus, errorOf, failureOf, isBodyForgotten, isRetriable, needsRepair,
+  statusOf,
 } from './runs.js';
 
 const Columns = 20;
@@ -35,16 +36,22 @@ export class Runs extends Question {
 }
 
 /**
- * The latest run of one scheduled time, or else the row of missed times that covers it.
- * @param {string} task_id @param {string} unix @returns {Promise<Answers['runAt']>}
+ * The latest run of one scheduled time, or else the row of missed or owed times that covers it.
+ * @param {string} task_id @param {string} unix @param {boolean} [isWatched] Only such a task owes times.
+ * @returns {Promise<Answers['runAt']>}
  */
-export async function runAt(task_id, unix) {
+export async function runAt(task_id, unix, isWatched) {
   const filter = { task_id, since: unix, until: (Number(unix) + .001).toFixed(3) };
   /** @type {Answers['listRuns']} */
   const { runs, complete } = await get('listRuns', filter);
 
   // A failed run is listed for longer than the history has it.
   if (runs.length === 0 && !complete) runs.push(...(await get('listRuns', { ...filter, status: 'failed' })).runs);
+
+  // A step can owe a time for which it has no run, as after the dismissal of the step before it.
+  if (runs.length === 0 && isWatched) {
+    runs.push(...(await get('listRuns', { ...filter, status: 'unsettled' })).runs.filter(needsRepair));
+  }
   return { unix, run: runs.find(run => run.status !== 'skipped') ?? runs[0], isForgotten: complete === false };
 }
 

@@ -11,6 +11,10 @@ export async function lineTo(task, max) {
   return line;
 }
 
+/** Whether this step's run of this time holds back later runs. @param {Task} task @param {string} unix */
+export const blocksAt = ({ task_id, next_repair: first }, unix) =>
+  Boolean(first?.blocks) && first?.task_id === task_id && Number(first.scheduled_time) === Number(unix);
+
 /** The steps around a task, each after its predecessor. @param {string} task_id @param {number} max */
 export async function stepsAround(task_id, max) {
   const line = await lineTo(await get('queryTask', { task_id }), max);
