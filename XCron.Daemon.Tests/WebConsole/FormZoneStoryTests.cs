@@ -41,6 +41,7 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
         await Tab.Page.GetByLabel("Once", new() { Exact = true }).CheckAsync();
 
         // A year passes through 0002 while it is typed.
+        Tab.ExpectedError = "400";
         await Tab.Page.Locator("#when").FillAsync("0002-03-01T08:00");
         await Expect(Tab.Page.Locator(".meaning time")).ToHaveCountAsync(0);
         await Tab.Page.Locator("#when").FillAsync("2090-03-01T08:00");
@@ -53,6 +54,31 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
         await Tab.ClickAsync("Edit");
         await Expect(Tab.Page.Locator("#timezone")).ToHaveValueAsync(Tokyo);
         await Expect(Tab.Page.Locator("#when")).ToHaveValueAsync("2090-03-01T08:00");
+        await Expect(Tab.Page.Locator(".meaning time")).ToContainTextAsync(["08:00", "07:00"]);
+    }
+
+    [Test]
+    public async Task The_next_runs_are_those_that_the_server_would_schedule()
+    {
+        var times = Tab.Page.Locator(".meaning td:first-child time");
+        Tab.ExpectedError = "400";
+        await Tab.GoToAsync("/new");
+        await Tab.FillAsync("Schedule", "0 * * * *");
+        await Tab.Page.Locator("#timezone").FillAsync("Europe/Berlin");
+        await Tab.Page.GetByText("Limits and late runs").ClickAsync();
+
+        // That night, the clocks go from 02:00 to 03:00.
+        await Tab.Page.Locator("#start_at").FillAsync("2036-03-30T02:30");
+        await Tab.Page.Locator("#max_runs").FillAsync("2");
+        await Expect(times).ToHaveTextAsync([new Regex("30 Mar 2036, 03:00"), new Regex("30 Mar 2036, 04:00")]);
+        await Tab.Page.Locator("#end_at").FillAsync("2035-01-01T00:00");
+        await Expect(Tab.Page.Locator(".meaning .error")).ToContainTextAsync("Not before");
+
+        await Tab.Page.GetByLabel("Once", new() { Exact = true }).CheckAsync();
+        await Tab.Page.Locator("#when").FillAsync("2036-03-30T02:30");
+        await Expect(times).ToHaveTextAsync([new Regex("30 Mar 2036, 03:00")]);
+        var task = await SaveNewAsync("order");
+        Assert.That(TimeOf(task, "next_run_time"), Is.EqualTo(new DateTimeOffset(2036, 3, 30, 1, 0, 0, TimeSpan.Zero)));
     }
 
     [Test]
@@ -112,7 +138,8 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
             await answer.CheckAsync();
         await Tab.Page.GetByLabel(stored).CheckAsync();
         await Tab.Page.Locator("#title").FillAsync("New");
-        var request = await Tab.Page.RunAndWaitForRequestAsync(() => Tab.ClickAsync("Save"), "**/updateTask");
+        var request = await Tab.Page.RunAndWaitForRequestAsync(
+            () => Tab.ClickAsync("Save"), static sent => sent.PostData?.Contains("if_revision") == true);
 
         var fields = JsonElement.Parse(request.PostData!).EnumerateObject().Select(static field => field.Name);
         Assert.That(fields, Is.EquivalentTo(["task_id", "if_revision", "title"]));

@@ -165,7 +165,8 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         await Tab.Page.RouteAsync("**/xcron/createTask", async route =>
         {
             var response = await route.FetchAsync();
-            await (Interlocked.Increment(ref calls) == 1
+            var isReal = !route.Request.PostData!.Contains("dry_run", StringComparison.Ordinal);
+            await (isReal && Interlocked.Increment(ref calls) == 1
                 ? route.AbortAsync()
                 : route.FulfillAsync(new() { Response = response }));
         });

@@ -7,7 +7,7 @@ import { connection, follow, pause } from './core/live.js';
 import { drawMenu } from './core/menu.js';
 import { drawNotices } from './core/notices.js';
 import { ownPath, prefix } from './core/paths.js';
-import { start } from './core/router.js';
+import { reloadAfter, start } from './core/router.js';
 import { showInZone } from './core/zones.js';
 import { followKey, SearchKey } from './parts/keys.js';
 import { openSearch } from './parts/search.js';
@@ -50,10 +50,7 @@ const mayOpen = path => !(may.names && routeOf(path)?.isOfCluster);
 const Mark = h('svg', { width: 18, height: 16, 'aria-hidden': 'true' }, [6, 0, 4, 9].map((y, place) =>
   h('rect', { x: place * 5, y, width: 3, height: 16 - y, rx: 1, opacity: place < 2 ? 1 : .45 })));
 
-function signOut() {
-  key.forget();
-  location.reload();
-}
+const signOut = () => reloadAfter(() => key.forget());
 
 /** The link that the open page belongs to. */
 function currentLink() {
@@ -78,11 +75,11 @@ const drawSearch = () => h('button', { class: 'find', onclick: search, 'aria-key
   words.search, h('kbd', { class: 'wide-only', 'aria-hidden': 'true' }, SearchKey));
 
 /** @param {import('./core/router.js').Page} page */
-async function translate(page) {
+const translate = page => reloadAfter(async () => {
   const address = await page.translation?.();
   if (address) history.replaceState(null, '', prefix + address);
   switchLanguage();
-}
+});
 
 /** @param {import('./core/router.js').Page} page */
 function drawNavigation(page) {
@@ -107,13 +104,15 @@ function drawNavigation(page) {
 /** @param {import('./core/router.js').Page} page */
 function drawFrame(page) {
   showInZone(page.zone?.());
+  const whyOld = connection.isGone ? [text.gone, time(connection.heard)]
+    : page.old && [text.old, time(page.renewedAt ?? connection.heard), page.old.reason && ` · ${page.old.reason}`];
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
     drawNavigation(page),
-    h('main', { id: 'main', tabindex: -1, class: connection.isGone && 'old' }, page.draw()),
+    h('main', { id: 'main', tabindex: -1, class: Boolean(whyOld) && 'old' }, page.draw()),
     !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
     Boolean(page.waits) && h('p', { key: 'waiting', class: 'slow-answer' }, text.loading),
-    drawNotices(connection.isGone && [text.gone, time(connection.heard)]),
+    drawNotices(whyOld),
   ];
 }
 

@@ -3,7 +3,7 @@
 import { fromJson, toJson } from './exact-json.js';
 import { language, text } from './language.js';
 import { prefix } from './paths.js';
-import { redraw, waitFor } from './router.js';
+import { greyer, redraw, waitFor } from './router.js';
 import { zone } from './zones.js';
 
 const KeyPlace = 'xcron-key';
@@ -14,9 +14,12 @@ const RememberedPlace = KeyPlace + prefix;
 
 /** What the API refused, in its own words. */
 export class ApiError extends Error {
-  /** @param {any} envelope Some refusals have details as their data. */
-  constructor({ code, message, data, reason = '', field = '', form_message = message }) {
+  /** @param {any} envelope Some refusals have details as their data. @param {number} status That of HTTP. */
+  constructor({ code, message, data, reason = '', field = '', form_message = message }, status) {
     super(message);
+
+    /** It says nothing about what was asked, such as that a task is gone. The node cannot answer now. */
+    this.isOfNode = status === 429 || status >= 500;
     this.code = code;
     this.data = data;
     this.reason = reason;
@@ -115,7 +118,7 @@ async function ask(path, request) {
   const answer = await response.text().then(fromJson).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer
   });
-  if (answer.code !== 0) throw new ApiError(answer);
+  if (answer.code !== 0) throw new ApiError(answer, response.status);
   return answer.data;
 }
 
@@ -124,7 +127,8 @@ const RestForWork = 100;
 const LongestRest = 30_000;
 
 /**
- * What a page shows of one call: its last answer, and why there is no newer one.
+ * What a page shows of one call: its last answer, or why there is none. If the node cannot renew an answer, the page
+ * keeps it, and the frame greys the page and says why.
  * @template {keyof Answers} Call
  */
 export class Question {
@@ -138,6 +142,8 @@ export class Question {
   refusal;
   /** Whether the latest request got its answer. Only then may a page say that there is nothing. */
   isCurrent = false;
+  /** @type {string | undefined} Why the node could not renew the answer. Empty if it has not responded. */
+  #whyOld;
   #asked = 0;
   #restsUntil = 0;
   #took = 0;
@@ -180,12 +186,14 @@ export class Question {
   async refresh(parameters = {}) {
     if (!this.isAnswered) await this.ask(parameters);
     else if (this.goodFor === 0 || performance.now() >= this.#restsUntil) await this.#learn(parameters);
+    else if (this.#whyOld !== undefined) greyer()(this.#whyOld);
   }
 
   /** @param {Record<string, any>} parameters @param {() => void} [show] Without it, only the last answer counts. */
   async #learn(parameters, show) {
     const turn = ++this.#asked;
     const began = performance.now();
+    const grey = greyer();
     this.#restsUntil = Infinity;
     try {
       let data;
@@ -195,22 +203,31 @@ export class Question {
         Object.assign(this, { data, isCurrent: true });
         show();
       }
-      Object.assign(this, { data, error: '', isCurrent: true });
+      Object.assign(this, { data, error: '', refusal: undefined, isCurrent: true });
+      this.#whyOld = undefined;
     } catch (failure) {
-      if (turn === this.#asked) this.isCurrent = false;
-
-      // If the node is gone, the frame says so.
-      if (turn === this.#asked && failure instanceof ApiError) {
-        Object.assign(this, { error: failure.message, refusal: failure });
-      }
+      if (turn === this.#asked) this.#fail(failure);
+      if (turn === this.#asked && this.#whyOld !== undefined) grey(this.#whyOld);
     }
     const ended = performance.now();
     Question.#quickest = Math.min(Question.#quickest, ended - began);
-    const isUnfinished = this.error || this.call === 'listTasks' && this.data && 'complete' in this.data;
+    const isUnfinished = !this.isCurrent || this.call === 'listTasks' && this.data && 'complete' in this.data;
 
     // One slow answer may have waited for an election.
     const rest = isUnfinished ? 0 : RestForWork * (Math.min(ended - began, this.#took) - Question.#quickest);
     this.#took = ended - began;
     this.#restsUntil = began + Math.min(LongestRest, Math.max(this.goodFor, rest));
+  }
+
+  /** @param {unknown} failure */
+  #fail(failure) {
+    const refusal = failure instanceof ApiError ? failure : undefined;
+
+    // That a task is gone is an answer too.
+    const hasAnswer = this.data !== null || this.refusal?.isOfNode === false;
+    const keepsData = hasAnswer && (refusal?.isOfNode ?? true);
+    this.isCurrent = false;
+    this.#whyOld = keepsData ? refusal?.message ?? '' : undefined;
+    if (refusal && !keepsData) Object.assign(this, { error: refusal.message, refusal });
   }
 }

@@ -20,10 +20,8 @@ export const textOf = (texts, word) => texts[word];
 /** For Intl: the reader's own English or Chinese, so that dates look as everywhere else on this machine. */
 const locale = navigator.languages.find(tag => tag.toLowerCase().startsWith(language)) ?? language;
 
-export function switchLanguage() {
-  localStorage.setItem(Choice, otherLanguage);
-  location.reload();
-}
+/** It takes effect with a reload. */
+export const switchLanguage = () => localStorage.setItem(Choice, otherLanguage);
 
 // Times are short in the text, and exact with their zone on hover. Without a zone, they are in that of the page.
 

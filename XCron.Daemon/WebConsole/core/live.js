@@ -3,7 +3,7 @@
 
 import { may, person, send } from './api.js';
 import { now } from './language.js';
-import { redraw, refresh } from './router.js';
+import { hasDraft, redraw, refresh } from './router.js';
 
 /** @typedef {'cluster' | 'changed' | 'quiet' | number} News A number: the node is busy; the seconds to wait. */
 
@@ -61,7 +61,7 @@ async function poll() {
     const status = await send('/xcron/whoami', { signal: AbortSignal.timeout(LongestSilence) })
       .then(response => response.status, () => Infinity);
     if (status === 401 && person.name) await person.renew();
-    else if (status === 401) location.reload(); // the key fits no more: back to the door
+    else if (status === 401 && !hasDraft()) location.reload(); // the key fits no more: back to the door
     hear(status < 502 ? 'changed' : null); // 502 and above are from a proxy
     if (status < 502) otherPages.postMessage('changed');
   }

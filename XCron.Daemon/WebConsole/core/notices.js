@@ -6,6 +6,7 @@ import { redraw } from './router.js';
 
 const ShownFor = 8000;
 const MaxNoteLength = 200;
+const TypedInto = 'textarea, input:not([type=checkbox], [type=radio])';
 
 /** @type {{ id: number, message: string, kind: string, undo?: () => void }[]} */
 let notices = [];
@@ -76,6 +77,10 @@ export function showDialog(dialog) {
   dialog.showModal();
 }
 
+/** Whether somebody has typed into a dialog, such as a note or a date. @param {ParentNode} [within] */
+export const hasTypedDialog = (within = document) =>
+  [...within.querySelectorAll('dialog [data-typed]')].some(field => /** @type {HTMLInputElement} */ (field).value);
+
 /**
  * Asks before something that cannot be undone.
  * @param {Prompt | (() => Prompt)} prompt A function is asked again after each edit of the prompt's fields.
@@ -85,7 +90,18 @@ export function askFirst(prompt) {
   const dialog = document.createElement('dialog');
   dialog.setAttribute('aria-labelledby', 'question');
   const draw = () => render(dialog, drawPrompt(prompt instanceof Function ? prompt() : prompt, () => dialog.close()));
-  dialog.oninput = dialog.onchange = draw;
+  dialog.onchange = draw;
+  dialog.oninput = ({ target }) => {
+    if (target instanceof Element && target.matches(TypedInto)) target.setAttribute('data-typed', '');
+    draw();
+  };
+
+  // People also press Escape to close the browser's own list of dates or of Chinese characters.
+  dialog.oncancel = async event => {
+    if (!hasTypedDialog(dialog)) return;
+    event.preventDefault();
+    if (await confirmLoss(text.draft)) dialog.close();
+  };
   draw();
   showDialog(dialog);
   return new Promise(resolve =>

@@ -1,8 +1,8 @@
 // Which page is open. A page draws itself from what it knows, and asks the API when something is new.
 
 import { render, reveal } from './elements.js';
-import { text } from './language.js';
-import { confirmLoss } from './notices.js';
+import { now as unixNow, text } from './language.js';
+import { confirmLoss, hasTypedDialog } from './notices.js';
 import { ownPath, prefix } from './paths.js';
 
 /**
@@ -16,6 +16,9 @@ import { ownPath, prefix } from './paths.js';
  * @property {boolean} [isPolled] It shows things that change without an event.
  * @property {boolean} [isLoaded] Set after its first refresh.
  * @property {number} [waits] For how many answers it waits.
+ * @property {boolean} [hasMissed] Whether some of its data could not be renewed since its last refresh ended.
+ * @property {{ reason: string }} [old] Set until a refresh renews all its data. The reason is the node's, or empty.
+ * @property {number} [renewedAt] When that last happened, in Unix seconds.
  */
 
 /**
@@ -65,7 +68,7 @@ export async function start(all, drawFrame) {
   routes = all;
   frame = drawFrame;
   addEventListener('popstate', async () => await mayLeave() ? open() : history.pushState(null, '', pageAddress));
-  addEventListener('beforeunload', event => page?.hasDraft?.() && event.preventDefault());
+  addEventListener('beforeunload', event => hasDraft() && event.preventDefault());
   addEventListener('scrollend', () => page?.isLoaded && history.replaceState({ top: scrollY }, ''));
   document.addEventListener('click', followLink);
   await open();
@@ -73,7 +76,22 @@ export async function start(all, drawFrame) {
   setTimeout(() => Promise.allSettled(all.map(route => route.isOnDemand || route.load())), 400);
 }
 
-const mayLeave = async () => !page?.hasDraft?.() || confirmLoss(text.draft);
+/** Whether the reader has agreed to a reload. The browser must not ask again. */
+let isReloading = false;
+
+/** Whether a reload would drop what somebody has typed, on the page or in a dialog. */
+export const hasDraft = () => !isReloading && (Boolean(page?.hasDraft?.()) || hasTypedDialog());
+
+/** Asks before what is typed on the page is dropped. */
+export const mayLeave = async () => !page?.hasDraft?.() || confirmLoss(text.draft);
+
+/** Makes a change that needs a reload, unless the reader wants to keep a draft. @param {() => unknown} change */
+export async function reloadAfter(change) {
+  if (!await mayLeave()) return;
+  await change();
+  isReloading = true;
+  location.reload();
+}
 
 /** @param {string} address @param {'pushState' | 'replaceState'} [how] */
 export async function navigate(address, how = 'pushState') {
@@ -98,6 +116,18 @@ export async function waitFor(answer) {
   await answer;
   own.waits--;
   redraw();
+}
+
+/**
+ * Call this when a request begins, because another page may be open when it fails.
+ * @returns {(reason: string) => void} Greys the page that is open now.
+ */
+export function greyer() {
+  const own = page ?? {};
+  return reason => {
+    Object.assign(own, { hasMissed: true, old: { reason } });
+    redraw();
+  };
 }
 
 function drawOrWait() {
@@ -130,6 +160,8 @@ function refresher(own) {
       await page.refresh();
       if (!own.isLoaded && own === page) returnToPlace();
       own.isLoaded = true;
+      if (!own.hasMissed) Object.assign(own, { old: undefined, renewedAt: unixNow() });
+      own.hasMissed = false;
       redraw();
       await pause;
     }

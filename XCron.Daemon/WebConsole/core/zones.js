@@ -22,11 +22,10 @@ export const zone = () => ofPage ?? readerZone();
 
 export const isZoneOfTask = () => ofPage !== undefined;
 
-/** @param {string} name */
+/** It takes effect with a reload. @param {string} name */
 export function chooseZone(name) {
   if (name === browserZone()) localStorage.removeItem(Choice);
   else localStorage.setItem(Choice, name);
-  location.reload();
 }
 
 /** The frame calls this before it draws a page. @param {string | undefined} name */
@@ -49,7 +48,8 @@ export function knownZone(name) {
 export const toWallTime = (unix, timeZone = zone()) => wallClockOf(timeZone).format(unix * 1000).replace(' ', 'T');
 
 /**
- * The reverse. A time that occurs twice means the first, and one that the clocks skip means the time after the change.
+ * The reverse. A time that occurs twice means the first, and one that the clocks skip means the moment of the change,
+ * as in a schedule: if 02:00 is followed by 03:00, then 02:30 means 03:00.
  * @param {string} wallTime "2026-12-17T08:00", or with seconds.
  * @returns {number} NaN if the text is no time.
  */
@@ -60,7 +60,13 @@ export function fromWallTime(wallTime, timeZone = zone()) {
 
   // While a year is typed it is 0002 or 0020, and no offset can be read for it.
   if (candidates.some(Number.isNaN)) return NaN;
-  return candidates.find(unix => unix + offsetAt(unix, timeZone) === asIfUtc) ?? candidates[0];
+  const exact = candidates.find(unix => unix + offsetAt(unix, timeZone) === asIfUtc);
+  if (exact !== undefined) return exact;
+
+  // The change is at a whole minute between the two candidates.
+  let unix = Math.ceil(candidates[1] / 60) * 60;
+  while (unix < candidates[0] && unix + offsetAt(unix, timeZone) < asIfUtc) unix += 60;
+  return unix;
 }
 
 /** When the day of a time has begun, or the day that is so many days later. @param {number} unix */

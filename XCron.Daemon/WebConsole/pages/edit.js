@@ -9,10 +9,11 @@ import { readerZone } from '../core/zones.js';
 import { drawCurl } from '../parts/curl.js';
 import { checkControls, errorOf, reveal } from '../parts/form.js';
 import { Explained, ScheduleForm } from '../parts/schedule-form.js';
-import { nameAt, Unreadable } from '../parts/task-request.js';
+import { Unreadable } from '../parts/task-request.js';
 import { drawCall, drawFailure, drawNames, drawWhen } from '../parts/task-sections.js';
 import {
-  creationOf, differencesOf, FirstSchedule, formValuesOf, nameFor, partsOf, rebase, updateOf, zoneIn,
+  controlAt, creationOf, differencesOf, dryRunOf, FirstSchedule, formValuesOf, nameFor, partsOf, rebase, updateOf,
+  zoneIn,
 } from '../parts/task-values.js';
 import { words } from '../texts/edit.js';
 import { fields, mistakes } from '../texts/fields.js';
@@ -57,7 +58,8 @@ class Editor {
   constructor(id) {
     this.id = id;
     this.title = id ? words.change : words.title;
-    this.schedule = new ScheduleForm(this, Boolean(id));
+    const dryRun = () => dryRunOf(this.#saved, this.values, id ? this.#stored : undefined);
+    this.schedule = new ScheduleForm(this, Boolean(id), dryRun);
   }
 
   /** @param {string | null} template The id of the task that fills the form. */
@@ -102,9 +104,7 @@ class Editor {
       const { field } = failure;
       return { field, message: mistakes[field === 'body' || field === 'expect' ? field : 'pairs'] };
     }
-    const { kind } = this.values;
-    const format = kind === 'once' ? 'when' : kind === 'after' ? 'after' : 'format';
-    return errorOf(failure, path => path === 'format' ? format : nameAt(path));
+    return errorOf(failure, path => controlAt(path, this.values));
   }
 
   /** @param {Event} event */

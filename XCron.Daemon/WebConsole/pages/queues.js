@@ -4,7 +4,7 @@ import { get, may, post, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
-import { holdStill, redraw } from '../core/router.js';
+import { holdStill, mayLeave, redraw } from '../core/router.js';
 import { attempt } from '../parts/actions.js';
 import { checkControls, errorOf, input, mistakeAt, reveal } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
@@ -28,7 +28,8 @@ export function open() {
   let saved = {};
 
   /** @param {Queue} [queue] None to make a new one. */
-  const edit = queue => {
+  const edit = async queue => {
+    if (!await mayLeave()) return;
     const values = saved = queue ? valuesOf(queue) : { queue_name: may.names };
     isNew = !queue;
     isUnused = queue?.tasks === 0;

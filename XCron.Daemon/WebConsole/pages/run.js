@@ -103,7 +103,8 @@ function runInHistory(rows) {
 
 /** @param {Run} run @param {Task | null} task @param {import('../core/elements.js').Content} changes A link. */
 function drawHeading(run, task, changes) {
-  const isRepaired = run.status === 'failed' && run.repair === 'none' && !run.dismissed && !run.own_body;
+  const isRepaired = run.repaired
+    || run.status === 'failed' && run.repair === 'none' && !run.dismissed && !run.own_body;
   return h('div', {},
     h('h1', {}, task ? linkTo(run, run.scheduled_time) : nameOf(run)),
     h('p', {},

@@ -102,6 +102,10 @@ class TaskPage {
     return task !== null && (Boolean(task.current_run) || hasGrid(task));
   }
 
+  hasDraft() {
+    return Boolean(this.#details?.hasDraft);
+  }
+
   title() {
     return this.#gone?.name ?? nameOf(this.#task ?? { task_id: this.#id });
   }

@@ -108,9 +108,9 @@ export const isAct = row => row.status === 'deleted' || row.status === 'dismisse
 /** @param {PastRun | Run} row */
 export const timeOfRow = row => isAct(row) ? row.end_time : row.scheduled_time;
 
-/** @param {PastRun | Run} row */
-export const drawRowStatus = row =>
-  row.status === 'deleted' ? h('span', { class: 'status' }, words.statuses.deleted) : drawStatus(statusOf(row));
+/** A failure stays one, because its dismissal has a row of its own. @param {PastRun | Run} row */
+export const drawRowStatus = row => row.status === 'deleted' ? h('span', { class: 'status' }, words.statuses.deleted)
+  : drawStatus(row.status === 'failed' ? row.status : statusOf(row));
 
 /** Beside an outcome, a bare "by" would seem to name its cause. @param {PastRun} run */
 const byWhom = ({ status, by, user }) =>
@@ -129,6 +129,8 @@ export const drawFacts = (run, more) => [
     : run.message ?? (run.http_status && `HTTP ${run.http_status}`),
   (run.by || run.user) && [byWhom(run), drawNote(run.note)],
   more,
+  run.repaired ? h('strong', {}, words.repaired)
+    : run.status === 'failed' && run.dismissed && h('strong', {}, text.outcome.dismissed),
 ].filter(Boolean).map((fact, place) => [place > 0 && ' · ', fact]);
 
 /**

@@ -11,16 +11,14 @@ const LateAfter = 5;
 
 /** @param {(PastRun | Run)[]} runs @param {number} [since] Where the chosen time begins. */
 export function drawRunTable(runs, since = 0) {
-  const succeeded = new Set(runs.filter(run => run.status === 'ok').map(run => run.run_id));
-  const isRepaired = (/** @type {PastRun | Run} */ run) => run.status === 'failed' && succeeded.has(run.run_id);
   return h('table', { id: 'all-runs' },
     h('thead', {}, h('tr', {},
       Object.entries(words.columns).map(([column, title]) => h('th', { class: column, scope: 'col' }, title)))),
-    h('tbody', {}, runs.map(run => drawRun(/** @type {PastRun & Run} */ (run), since, isRepaired(run)))));
+    h('tbody', {}, runs.map(run => drawRun(/** @type {PastRun & Run} */ (run), since))));
 }
 
-/** @param {PastRun & Run} run @param {number} since @param {boolean} isRepaired */
-function drawRun(run, since, isRepaired) {
+/** @param {PastRun & Run} run @param {number} since */
+function drawRun(run, since) {
   const when = time(timeOfRow(run), dateAndClock);
   const name = uniqueNameOf(run);
   const attempt = !isAct(run) && run.attempt > 0 && run.attempt;
@@ -36,7 +34,7 @@ function drawRun(run, since, isRepaired) {
     h('td', { class: 'state' }, drawRowStatus(run)),
     h('td', { class: 'result quiet' },
       drawFacts(run, end || isLate && [words.started, time(run.start_time, dateAndClock)]),
-      drawNextAttempt(run), isRepaired && [' · ', h('strong', {}, words.repaired)]),
+      drawNextAttempt(run)),
     h('td', { class: 'attempt quiet' }, attempt && [
       h('span', { class: 'wide-only' }, attempt), h('span', { class: 'narrow-only' }, text.task.attempt(attempt)),
     ]),

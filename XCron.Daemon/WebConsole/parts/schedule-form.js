@@ -1,16 +1,16 @@
 // The part of a task's form that says when it runs, and explains what was typed.
 
-import { get, Question } from '../core/api.js';
+import { get, may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, now, text } from '../core/language.js';
 import { redraw } from '../core/router.js';
-import { knownZone, readerZone } from '../core/zones.js';
+import { readerZone } from '../core/zones.js';
 import { words } from '../texts/edit.js';
 import { choice, errorOf, input, select } from './form.js';
 import { drawDaysOff, drawReadings, drawTimes } from './schedule-preview.js';
 import { lineTo } from './steps.js';
 import { numbers, takesCalendar } from './task-request.js';
-import { momentIn, wallTimeIn, withFormat, zoneIn } from './task-values.js';
+import { controlAt, momentIn, Timing, wallTimeIn, withFormat, zoneIn } from './task-values.js';
 
 /** @typedef {import('./form.js').Form} Form */
 
@@ -19,18 +19,32 @@ const LongestChain = 100;
 const TaskName = /^[\w.:/-]{1,128}$/;
 
 /** The values on which the explanation depends. */
-export const Explained = ['kind', 'format', 'timezone', 'calendar', 'day_off', 'working_days', 'after'];
+export const Explained = [...Timing, 'after', 'url'];
+
+/** @extends {Question<'createTask'>} */
+class DryRun extends Question {
+  /** @override @param {Record<string, any>} request */
+  async *answers({ call, body }) {
+    yield post(call, body);
+  }
+}
 
 export class ScheduleForm {
   #preview = new Question('previewSchedule');
+  /** @type {Record<string, DryRun>} By kind, so that no kind shows the times of another. */
+  #dryRuns = { once: new DryRun('createTask'), repeating: new DryRun('createTask') };
   #calendars = new Question('listCalendars');
   #predecessors = new Question('listTasks');
   #zones = h('datalist', { id: 'zones' }, Intl.supportedValuesOf('timeZone').map(value => h('option', { value })));
 
-  /** @param {Form} form @param {boolean} isStored A stored task keeps its type. */
-  constructor(form, isStored) {
+  /**
+   * @param {Form} form @param {boolean} isStored A stored task keeps its type.
+   * @param {() => object} dryRun The request that asks for the next runs.
+   */
+  constructor(form, isStored, dryRun) {
     this.form = form;
     this.isStored = isStored;
+    this.dryRun = dryRun;
   }
 
   /** Asks for the calendars. Their fields would move the form if they came later. */
@@ -39,8 +53,10 @@ export class ScheduleForm {
   }
 
   async explain() {
-    const { kind, after } = this.form.values;
+    const { kind, after, when } = this.form.values;
     if (kind === 'repeating') await this.#askForPreview();
+    const hasTimes = kind === 'repeating' ? this.#preview.isCurrent : kind === 'once' && when;
+    if (hasTimes && may.write && kind === this.form.values.kind) await this.#dryRuns[kind].ask(this.dryRun());
     if (kind !== 'after') return;
     await Promise.all([
       this.#predecessors.ask({ q: after.trim(), type: 1, limit: 20, partial: 'true' }), this.#findChainZone(),
@@ -51,7 +67,11 @@ export class ScheduleForm {
     const { format, timezone, calendar, day_off, working_days } = this.form.values;
     const rule = calendar && takesCalendar(withFormat(this.form.values))
       && { calendar, day_off, working_days: numbers.read(working_days).join() };
-    await this.#preview.ask({ format: format.normalize('NFKC'), timezone: timezone.trim(), count: 5, ...rule });
+
+    // The days off that are listed begin with the first run.
+    const start = Number(momentIn(this.form.values, 'start_at'));
+    const after = start > now() ? Math.ceil(start) - 1 : undefined;
+    await this.#preview.ask({ format: format.normalize('NFKC'), timezone: timezone.trim(), after, count: 5, ...rule });
     const { data, error } = this.#preview;
     if (!timezone.trim() && !error) this.#learn({ defaultZone: data?.timezone ?? '' });
   }
@@ -88,9 +108,7 @@ export class ScheduleForm {
 
   #drawOnce() {
     const { form, isStored } = this;
-    const { when, timezone } = form.values;
-    const isZoneKnown = !timezone.trim() || knownZone(timezone.trim());
-    const moment = Number(momentIn(form.values, 'when'));
+    const { when } = form.values;
     return [
       h('div', { key: 'once', class: 'pair' },
         timeInput(form, 'when', { required: !isStored }, isStored && !when ? words.keepsItsTime : ''),
@@ -98,9 +116,19 @@ export class ScheduleForm {
       h('p', { class: 'suggestions' }, Delays.map(delay => h('button', {
         type: 'button', onclick: () => form.set('when', String(Math.floor(now() + delay))),
       }, text.time.ahead(duration(delay))))),
-      h('div', { key: 'moment', class: 'meaning once' },
-        isZoneKnown ? drawTimes(moment ? [moment] : [], zoneIn(form.values)) : h('p', {}, words.unknownZone)),
+      h('div', { key: 'moment', class: 'meaning once' }, when && this.#drawNextRuns()),
     ];
+  }
+
+  /** The times that the server would schedule, or why it would refuse them. */
+  #drawNextRuns() {
+    const { data, error, refusal, isCurrent } = this.#dryRuns[this.form.values.kind];
+    if (!error) return isCurrent && drawTimes(data?.next_runs ?? [], zoneIn(this.form.values));
+
+    // The server may allow only certain hosts, and so refuse the URL that stands in for a missing one.
+    if (refusal?.field === 'callback.url') return h('p', { class: 'quiet' }, words.needsUrl);
+    const { message } = errorOf(refusal, path => controlAt(path, this.form.values));
+    return message !== this.form.error?.message && h('p', { class: 'error' }, message);
   }
 
   #drawAfter() {
@@ -155,7 +183,7 @@ export class ScheduleForm {
     return [
       readings ? drawReadings(this.form, readings) : h('div', { key: 'meaning', class: 'meaning' },
         h('p', { id: 'meaning', class: error && 'error', 'aria-live': 'polite' }, meaning),
-        drawTimes(preview?.times ?? [], preview?.timezone)),
+        !error && this.#drawNextRuns()),
       !readings && preview?.days_off && drawDaysOff(preview.days_off),
       h('p', { key: 'warnings', class: 'warning', 'aria-live': 'polite' }, !readings && preview?.warnings?.join(' ')),
     ];

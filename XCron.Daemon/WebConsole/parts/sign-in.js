@@ -6,6 +6,7 @@ import { key, RefreshPlace, send } from '../core/api.js';
 import { h, render } from '../core/elements.js';
 import { text } from '../core/language.js';
 import { prefix } from '../core/paths.js';
+import { reloadAfter } from '../core/router.js';
 import { words } from '../texts/door.js';
 
 /**
@@ -98,10 +99,7 @@ async function askToRenew() {
       h('button', { type: 'button', onclick: signOut }, text.signOut),
       h('button', { type: 'button', class: 'primary', autofocus: true, onclick: () => open().catch(show) },
         words.signInAgain))));
-  const signOut = () => {
-    key.forget();
-    location.reload();
-  };
+  const signOut = () => reloadAfter(() => key.forget());
   const show = (/** @type {Error} */ failure) => draw(failure.message);
 
   draw('');

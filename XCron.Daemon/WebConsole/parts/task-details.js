@@ -13,6 +13,9 @@ const Repeating = 1;
 const TimesShown = 3;
 
 export class Details {
+  /** Whether a time to make up for is typed, and not sent yet. */
+  hasDraft = false;
+
   #times = new Question('listRuns', 5000);
 
   /** @param {Task | null} task @param {'ask' | 'refresh'} how */
@@ -28,17 +31,19 @@ export class Details {
     return h('aside', {},
       isRepeating && task.next_run_time && drawTimes(this.#times),
       drawFacts(task),
-      isRepeating && !isManual(task) && may.operate && drawMakeUp(task),
+      isRepeating && !isManual(task) && may.operate && drawMakeUp(task, this),
       drawCurl(text.task.request, 'createTask', requestOf(valuesOf(task), task)));
   }
 }
 
-/** @param {Task} task */
-const drawMakeUp = task => h('details', { key: 'make-up' }, h('summary', {}, text.task.makeUp), h('form', {
+/** @param {Task} task @param {Details} details */
+const drawMakeUp = (task, details) => h('details', { key: 'make-up' }, h('summary', {}, text.task.makeUp), h('form', {
   class: 'buttons',
+  oninput: (/** @type {any} */ event) => { details.hasDraft = event.target.value !== ''; },
   onsubmit(/** @type {any} */ event) {
     event.preventDefault();
-    retry(task, { scheduled_time: String(fromWallTime(event.target[0].value)) });
+    details.hasDraft = false;
+    return retry(task, { scheduled_time: String(fromWallTime(event.target[0].value)) });
   },
 }, h('small', {}, zone()), h('input', {
   type: 'datetime-local', step: 1, required: true, max: '9999-12-31T23:59', 'aria-label': text.task.makeUp,

@@ -1,9 +1,10 @@
 // What a task's form holds beyond the API's own fields, and the request that it all stands for.
 
+import { may } from '../core/api.js';
 import { now } from '../core/language.js';
 import { fromWallTime, knownZone, readerZone, toWallTime } from '../core/zones.js';
 import { isManual } from './runs.js';
-import { applies, changesOf, requestOf, valuesOf } from './task-request.js';
+import { applies, changesOf, nameAt, requestOf, valuesOf } from './task-request.js';
 
 /** @typedef {import('./task-request.js').Values} Values */
 
@@ -12,6 +13,10 @@ import { applies, changesOf, requestOf, valuesOf } from './task-request.js';
 export const FirstSchedule = '*/5 * * * *';
 
 const Once = 2;
+
+/** A dry run calls nothing. But it needs a URL, and a free name if the key has a prefix. */
+const StandInUrl = 'https://shop.example/';
+const StandInName = crypto.getRandomValues(new Uint32Array(1))[0].toString(16);
 
 /** The API refuses options that drop runs of a task in order. */
 const DropsNoRun = { misfire: 'fire_all', overlap: 'queue', deadline: '' };
@@ -119,6 +124,12 @@ function onceOf(values) {
 /** The API judges a zone that the browser does not know. @param {Values} values */
 const sentZoneOf = values => values.timezone.trim() || readerZone();
 
+/** The control for a field of the request. @param {string} path @param {Values} values */
+export function controlAt(path, { kind }) {
+  if (path !== 'format') return nameAt(path);
+  return kind === 'once' ? 'when' : kind === 'after' ? 'after' : 'format';
+}
+
 /** The values with the type and the format that the API expects. @param {Values} values @returns {Values} */
 export const withFormat = values => ({
   ...values,
@@ -171,6 +182,30 @@ const fieldsOf = values => ({
   start_at: momentIn(values, 'start_at'),
   end_at: momentIn(values, 'end_at'),
 });
+
+/** The values on which the times of a task depend. */
+export const Timing = [
+  'kind', 'when', 'format', 'timezone', 'calendar', 'day_off', 'working_days', 'start_at', 'end_at', 'max_runs',
+  'promise', 'done_within',
+];
+
+/**
+ * The request that asks for the next runs. It leaves out the other edits, which may be only half typed.
+ * @param {Values} saved @param {Values} values @param {Task} [task] The one that is edited.
+ */
+export function dryRunOf(saved, values, task) {
+  const timing = Object.fromEntries(Timing.map(name => [name, values[name]]));
+  if (task) {
+    // An update needs at least one field, so the title is sent as it is.
+    const body = { title: task.title ?? null, ...updateOf(saved, { ...saved, ...timing }, task) };
+    return { call: 'updateTask', body: { ...body, dry_run: true } };
+  }
+
+  const url = /^https?:\/\/\w/i.test(values.url) ? values.url : StandInUrl;
+  const name = may.names && may.names + StandInName;
+  const body = creationOf({ ...formValuesOf({ format: '' }), ...timing, url, name });
+  return { call: 'createTask', body: { ...body, dry_run: true } };
+}
 
 /**
  * The body of createTask. A new follower gets the zone of its chain.

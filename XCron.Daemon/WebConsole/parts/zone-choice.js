@@ -2,6 +2,7 @@
 
 import { h } from '../core/elements.js';
 import { askFirst } from '../core/notices.js';
+import { reloadAfter } from '../core/router.js';
 import { browserZone, chooseZone, isZoneOfTask, readerZone, zone } from '../core/zones.js';
 import { words } from '../texts/frame.js';
 
@@ -22,5 +23,5 @@ async function askForZone() {
     action: words.useZone,
     isSafe: true,
   });
-  if (choice === 'yes') chooseZone(chosen);
+  if (choice === 'yes') await reloadAfter(() => chooseZone(chosen));
 }

@@ -8,6 +8,7 @@ export const chinese = {
   skip: '跳到正文',
   pages: '页面',
   gone: '此节点没有响应。页面保留它最后的数据，时间为 ',
+  old: '此页面无法更新。显示的数据时间为 ',
   readOnly: '创建和编辑任务需要 write 角色。',
   draft: { title: '不保存就离开？', loss: '在此输入的内容将会丢失。', action: '离开' },
   limited: names => `此密钥仅限以 ${names} 开头的名称`,

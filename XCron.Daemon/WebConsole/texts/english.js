@@ -9,6 +9,7 @@ export const english = {
   skip: 'Skip to content',
   pages: 'Pages',
   gone: 'This node is not responding. This is its last data, from ',
+  old: 'This page cannot be renewed. This is its data from ',
   readOnly: 'Creating and editing tasks needs the role write.',
   draft: { title: 'Leave without saving?', loss: 'What you have typed here is lost.', action: 'Leave' },
   limited: (names = '') => `This key is limited to names that begin with ${names}`,

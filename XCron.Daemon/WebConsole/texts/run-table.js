@@ -4,7 +4,7 @@ import { language } from '../core/language.js';
 
 const english = {
   columns: { time: 'Time', task: 'Task', state: 'Status', result: 'Result', attempt: 'Attempt', duration: 'Duration' },
-  search: 'Search by any part of a name, such as 1001',
+  search: 'Search by a part of a name or a title, such as 1001',
   anyStatus: 'Any status',
   outstanding: 'outstanding',
   span: 'Span of time',
@@ -21,7 +21,6 @@ const english = {
   onlyFirst: (count = '') => `Only the first ${count} are listed. Search for a part of the name to find the others.`,
   started: 'started ',
   ended: 'ended ',
-  repaired: 'a retry has succeeded',
   noneFits: 'No matching runs.',
   noneInRange: 'No matching runs in this time.',
   noneYet: 'No runs. They appear here as soon as a task is due.',
@@ -31,7 +30,7 @@ const english = {
 /** @type {typeof english} */
 const chinese = {
   columns: { time: '时间', task: '任务', state: '状态', result: '结果', attempt: '尝试', duration: '耗时' },
-  search: '按名称的任意部分搜索，例如 1001',
+  search: '按名称或标题的任意部分搜索，例如 1001',
   anyStatus: '全部状态',
   outstanding: '已逾期',
   span: '时间范围',
@@ -48,7 +47,6 @@ const chinese = {
   onlyFirst: count => `只列出了前 ${count} 次执行。请搜索名称的一部分来查找其余的。`,
   started: '开始于 ',
   ended: '结束于 ',
-  repaired: '之后重试已成功',
   noneFits: '没有匹配的执行。',
   noneInRange: '这段时间内没有匹配的执行。',
   noneYet: '没有执行。任务到期后，执行会显示在这里。',
