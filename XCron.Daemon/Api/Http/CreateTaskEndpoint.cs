@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Warnings;
@@ -67,17 +66,7 @@ internal sealed class CreateTaskEndpoint(
         // Usually the response has only the id of the new task, and is written without a response object.
         if (created.IsPlain && !isDryRun)
             return ResponseWriter.CreatedAsync(context, requestId, created.Task);
-        var response = created.ToResponse();
-        if (isDryRun)
-        {
-            response = response with
-            {
-                DryRun = true,
-                Changes = created.Plan is { } plan ? TaskDifference.OfOnly(plan) : [],
-                NextRuns = NextRuns.Of(state, created.Plan?.After ?? state.Tasks.Find(created.Task)),
-            };
-        }
-
+        var response = isDryRun ? created.ToDryRunResponse(state) : created.ToResponse();
         return ResponseWriter.DataAsync(context, requestId, response);
     }
 }

@@ -50,6 +50,13 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         Warnings = Warnings,
     };
 
+    public CreateResponse ToDryRunResponse(StateAccess state) => ToResponse() with
+    {
+        DryRun = true,
+        Changes = Plan is null ? [] : TaskDifference.OfOnly(Plan),
+        NextRuns = NextRuns.Of(state, Plan?.After ?? state.Tasks.Find(Task)),
+    };
+
     public static CreateOutcome Of(ApiError error) => new(Task: default, IsExisting: false, error);
 
     public static CreateOutcome OfExisting(TaskId task) => new(task, IsExisting: true, Error: null);
