@@ -23,7 +23,7 @@ internal static class TaskFilters
 
     /// <summary>The search in lists of runs, which know less of a task.</summary>
     public static readonly Option<string> NamePart =
-        Options.Text("--search", "TEXT", "Only tasks with this in their name, or in their URL if they have no name");
+        Options.Text("--search", "TEXT", "Only tasks with this in their title or name, or URL if they have no name");
 
     private static readonly Option<string> Search =
         Options.Text("--search", "TEXT", "Only tasks with this in their name, title, URL or tags");
