@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Tests.Contract.Times;
@@ -149,8 +150,10 @@ internal sealed class AcceptedFormsTests
         byte[] body = [.. hasMark ? encoding.GetPreamble() : [], .. encoding.GetBytes(Clean)];
         var (plain, host) = (NewHost(), NewHost());
         await plain.PostAsync(Create, Clean);
+        var request = ApiHost.ChunkedRequest(Create, isPacked ? Packed(body) : body, 16);
+        request.Request.ContentType = hasMark ? "application/json" : $"application/json; charset={name}";
 
-        var answer = await host.SendAsync(ApiHost.ChunkedRequest(Create, isPacked ? Packed(body) : body, 16));
+        var answer = await host.SendAsync(isPacked ? AsGzip(request) : request);
 
         Assert.That(answer.Code, Is.Zero, answer.Text);
         Assert.That(host.Replica.Proposed, Is.EqualTo(plain.Replica.Proposed));
@@ -165,7 +168,7 @@ internal sealed class AcceptedFormsTests
         body.AsSpan().Fill((byte)' ');
         Encoding.UTF8.GetBytes(Clean, body);
 
-        var answer = await NewHost().SendAsync(ApiHost.Request("POST", Create, Packed(body)));
+        var answer = await NewHost().SendAsync(AsGzip(ApiHost.Request("POST", Create, Packed(body))));
 
         Assert.That(answer.Code, Is.EqualTo(code), answer.Text);
     }
@@ -179,13 +182,29 @@ internal sealed class AcceptedFormsTests
         brotli.Request.Headers.ContentEncoding = "br";
 
         var answers = await Task.WhenAll(
-            NewHost().SendAsync(ApiHost.Request("POST", Create, damaged)),
+            NewHost().SendAsync(AsGzip(ApiHost.Request("POST", Create, damaged))),
             NewHost().SendAsync(brotli),
-            NewHost().SendAsync(ApiHost.Request("POST", Create, damaged[..30])));
+            NewHost().SendAsync(AsGzip(ApiHost.Request("POST", Create, damaged[..30]))));
 
-        Assert.That(answers[0].Message, Does.Contain("gzip, but it is damaged"));
+        Assert.That(answers[0].Message, Does.Contain("gzip, but the body is damaged"));
         Assert.That(answers[1].Message, Is.EqualTo("Content-Encoding is br; must be gzip, or none"));
         Assert.That(answers[2].Message, Does.Contain("cut off"));
+    }
+
+    [Test]
+    public async Task A_form_that_nothing_names_is_refused_with_what_names_it([Values] bool isPacked)
+    {
+        var body = isPacked ? Packed(Encoding.UTF8.GetBytes(Clean)) : Encoding.Unicode.GetBytes(Clean);
+
+        var answer = await NewHost().SendAsync(ApiHost.Request("POST", Create, body));
+
+        Assert.That(answer.Message, Does.Contain("Content-Encoding: gzip").And.Contain("byte order mark"));
+    }
+
+    private static DefaultHttpContext AsGzip(DefaultHttpContext context)
+    {
+        context.Request.Headers.ContentEncoding = "gzip";
+        return context;
     }
 
     private static ApiHost NewHost()

@@ -133,7 +133,7 @@ internal sealed class CreateTaskEndpointTests
               "misfire": "fire_all",
               "retry": {"max_attempts": 100, "min_backoff": 0.25, "max_backoff": 86400},
               "callback": {
-                "url": "https://pay.test:8443/settle?day=today#x",
+                "url": "https://pay.test:8443/settle?day=today%23x",
                 "method": "PUT",
                 "headers": {"Authorization": "Bearer x y", "Content-Type": "application/json; charset=utf-8"},
                 "timeout": 0.1,
@@ -148,7 +148,7 @@ internal sealed class CreateTaskEndpointTests
             Format = "30 2 * * mon",
             Timezone = "Europe/Berlin",
             Name = "settle/night:1",
-            Url = "https://pay.test:8443/settle?day=today#x",
+            Url = "https://pay.test:8443/settle?day=today%23x",
             Method = "PUT",
             Body = Google.Protobuf.ByteString.CopyFromUtf8("""{"a": 1}"""),
             TimeoutMs = 100,

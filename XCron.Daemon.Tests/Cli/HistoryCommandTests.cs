@@ -43,8 +43,17 @@ internal sealed class HistoryCommandTests : CommandFixture
         Assert.That(json.Json.GetProperty("runs").GetArrayLength(), Is.Zero);
         Assert.That(excel.Lines, Has.Length.EqualTo(3));
         Assert.That((excel.Output[0], excel.Lines[1].Contains("已支付")), Is.EqualTo(('\uFEFF', true)));
+        Assert.That(excel.Lines[1], Does.Match(@"/cancel,""=""""\d{12,}"""""","));
         Assert.That(early.Output, Is.Empty);
     }
+
+    [TestCase("289057701458138645", "\"=\"\"289057701458138645\"\"\"")]
+    [TestCase("007", "\"=\"\"007\"\"\"")]
+    [TestCase("0", "0")]
+    [TestCase("503", "503")]
+    [TestCase("=289057701458138645", "'=289057701458138645")]
+    public void Only_digits_that_Excel_would_change_are_written_as_its_text(string text, string cell) =>
+        Assert.That(Csv.LineOf([text], isForExcel: true), Is.EqualTo($"{cell}\r\n"));
 
     [Test]
     public async Task Get_finds_a_run_whose_task_is_gone()

@@ -19,18 +19,23 @@ internal abstract class Fuzzer
         ["times"] = static () => new TimeFuzzer(),
         ["cron"] = static () => new CronFuzzer(),
         ["import"] = static () => new ImportFuzzer(),
+        ["restore"] = static () => new RestoreFuzzer(),
+        ["responses"] = static () => new ResponseFuzzer(),
         ["settings"] = static () => new SettingsFuzzer(),
     };
 
     /// <summary>Outcomes that show that the inputs get past the first check.</summary>
     public abstract string[] Reaches { get; }
 
+    /// <summary>With Latin-1, a sample can have any bytes.</summary>
+    protected virtual Encoding SampleEncoding => Encoding.UTF8;
+
     /// <summary>Returns the outcomes that were seen.</summary>
     /// <exception cref="InvalidOperationException">An input failed. The message has it.</exception>
     public async Task<SortedSet<string>> RunAsync(int seed)
     {
         var random = new Random(seed);
-        var samples = Array.ConvertAll(await SamplesAsync(), Encoding.UTF8.GetBytes);
+        var samples = Array.ConvertAll(await SamplesAsync(), SampleEncoding.GetBytes);
         var outcomes = new SortedSet<string>(StringComparer.Ordinal);
         for (var count = 0; count < InputsPerSeed; count++)
         {

@@ -22,7 +22,7 @@ internal sealed class ImportFuzzer : ApiFuzzer
 
     public override string[] Reaches => ["0", "1000", "1010", "1040"];
 
-    protected override async Task<string[]> SamplesAsync()
+    public static async Task<string[]> FilesAsync()
     {
         var source = new RunningHost().Host;
         await source.PostAsync("/xcron/setQueue", Queue);
@@ -42,6 +42,8 @@ internal sealed class ImportFuzzer : ApiFuzzer
 
         return [.. samples];
     }
+
+    protected override Task<string[]> SamplesAsync() => FilesAsync();
 
     /// <summary>Whatever was imported must also be shown.</summary>
     protected override async Task<string> TryAsync(int sample, byte[] input)

@@ -47,6 +47,36 @@ internal sealed class SurpriseWarningTests : IDisposable
         Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 
+    [TestCase("+1h")]
+    [TestCase("@daily")]
+    public async Task A_new_url_with_a_fragment_is_refused_with_its_escape(string format)
+    {
+        var created = await _world.PostAsync(
+            "createTask", $$"""{"format": "{{format}}", "callback": {"url": "http://shop.test/?key=ab#cd"} }""");
+
+        Assert.That((created.Code, created.Field), Is.EqualTo((ApiCode.BadUrl, "callback.url")));
+        Assert.That(created.Text, Does.Contain("%23").And.Not.Contain("key=ab"));
+    }
+
+    [Test]
+    public async Task A_stored_task_keeps_its_url_with_a_fragment_through_every_call()
+    {
+        const string Fields = """ "name": "job", "format": "@hourly", "callback": {"url": "http://shop.test/#a"} """;
+        await _world.DoAsync("import?paused=false", $$"""{"task_id": "7", "task": {"type": 1, {{Fields}} } }""");
+
+        await _world.DoAsync("createTask", $"{{{Fields}}}");
+        await _world.DoAsync("updateTask", $$"""{ {{Fields}}, "title": "a"}""");
+        await _world.DoAsync("updateTask", """{"name": "job", "title": "c"}""");
+        await _world.DoAsync("createTask", $$"""{ {{Fields}}, "title": "b", "if_exists": "replace"}""");
+        await _world.DoAsync("apply", $$"""{"set": "s", "adopt": true, "tasks": [{ {{Fields}} }]}""");
+        var changed = await _world.PostAsync(
+            "updateTask", """{"name": "job", "callback": {"url": "http://shop.test/#b"}}""");
+        await _world.PassHoursAsync(2);
+
+        Assert.That(changed.Code, Is.EqualTo(ApiCode.BadUrl));
+        Assert.That(_world.Calls, Has.Count.EqualTo(2));
+    }
+
     [Test]
     public async Task Run_now_during_a_backoff_has_a_second_id()
     {

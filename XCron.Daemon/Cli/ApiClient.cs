@@ -98,6 +98,8 @@ internal sealed class ApiClient(
 
             await using var watch = Watch(index, request.Timeout);
             var body = request.Body is { } pieces ? new WatchedBody(pieces(), watch) : null;
+            if (request.IsGzip)
+                body!.Headers.ContentEncoding.Add("gzip");
             using var message = new HttpRequestMessage(
                 body is null ? HttpMethod.Get : HttpMethod.Post, node + request.PathAndQuery) { Content = body };
             try

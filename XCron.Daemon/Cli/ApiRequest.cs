@@ -20,6 +20,9 @@ internal sealed record ApiRequest(string Call)
     /// <summary>Reads the whole body of a POST in pieces, once for each node that is tried. Null for a GET.</summary>
     public Func<IAsyncEnumerable<ReadOnlyMemory<byte>>>? Body { get; init; }
 
+    /// <summary>Whether the pieces of the body are compressed.</summary>
+    public bool IsGzip { get; init; }
+
     /// <summary>Whether it may go to another node although the first one may have carried it out.</summary>
     public bool IsRepeatable { get; init; }
 

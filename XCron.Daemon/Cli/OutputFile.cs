@@ -31,7 +31,7 @@ internal static class OutputFile
 
             // A file that exists is written and not replaced, because it can be a link or a device.
             await using var written = File.OpenRead(temporary);
-            await using var target = Path.Exists(path) ? File.Create(path) : PrivateFiles.Create(path);
+            await using var target = PrivateFiles.Overwrite(path);
             await written.CopyToAsync(target);
             return exitCode;
         }

@@ -1,8 +1,10 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Daemon.Tests.Node.Callbacks;
 
 namespace XCron.Daemon.Tests.Cli.Backups;
 
@@ -174,6 +176,74 @@ internal sealed class BackupCommandTests : SharedNode
             Assert.That(new FileInfo(link).LinkTarget, Is.EqualTo("x.jsonl"));
             Assert.That(await File.ReadAllTextAsync(path), Does.Contain("@yearly"));
         }
+    }
+
+    [Test]
+    [Platform(Exclude = "Win")]
+    public async Task A_named_pipe_is_refused_and_stays_a_pipe([Values("pipe", "link")] string name)
+    {
+        var pipe = Path.Combine(Folder, "pipe");
+        using var mkfifo = Process.Start("mkfifo", [pipe]);
+        await mkfifo.WaitForExitAsync();
+        File.CreateSymbolicLink(Path.Combine(Folder, "link"), pipe);
+
+        var outcome = await Shell.RunAsync("backup", Path.Combine(Folder, name));
+
+        Assert.That(outcome.Errors, Does.Contain("must be a file"));
+        Assert.That((outcome.Exit, new FileInfo(pipe).Length), Is.EqualTo((ExitCode.Usage, 0)));
+        await SucceedAsync(Shell, "backup", Save("empty", ""));
+    }
+
+    [Test]
+    [Platform(Exclude = "Win")]
+    public async Task A_link_is_compressed_if_its_target_is_named_so_and_a_new_target_is_private()
+    {
+        var latest = File.CreateSymbolicLink(Path.Combine(Folder, "latest"), "x.jsonl.gz").FullName;
+        var list = File.CreateSymbolicLink(Path.Combine(Folder, "list"), "x.toml").FullName;
+
+        await SucceedAsync(Shell, "backup", latest);
+        await SucceedAsync(Shell, "list", "--toml", "--output", list);
+
+        await SucceedAsync(Shell, "restore", latest, "--dry-run");
+        await SucceedAsync(Shell, "restore", Path.Combine(Folder, "x.jsonl.gz"), "--dry-run", "--only", "a");
+        if (!OperatingSystem.IsWindows())
+            Assert.That(File.GetUnixFileMode(list), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+    }
+
+    [TestCase("plain.gz", "named as gzip")]
+    [TestCase("packed.jsonl", "must end in .gz")]
+    public async Task A_file_with_the_wrong_name_is_refused_with_the_rule(string name, string error)
+    {
+        var path = Path.Combine(Folder, name);
+        var plain = Encoding.UTF8.GetBytes(Good);
+        await File.WriteAllBytesAsync(path, name == "plain.gz" ? plain : ScriptedService.Pack(plain, "gzip"));
+
+        var outcome = await Shell.RunAsync("restore", path, "--yes");
+
+        Assert.That(outcome.Exit, Is.EqualTo(ExitCode.Usage));
+        Assert.That(outcome.Errors, Does.Contain(error));
+    }
+
+    /// <summary>Only a real process has the settings of the released file, and can have a limit of memory.</summary>
+    [TestCase(0, "named as gzip")]
+    [TestCase(20_000_000, "line 1 has more than")]
+    [TestCase(8_000_000, "too long for the memory")]
+    [Category("Slow")]
+    public async Task The_real_program_refuses_a_cut_file_and_a_very_long_line(int values, string error)
+    {
+        var line = $"{{\"task\":[{new StringBuilder().Insert(0, "0,", values)}0]}}\n";
+        var path = Path.Combine(Folder, "x.gz");
+        await File.WriteAllBytesAsync(path, ScriptedService.Pack(Encoding.UTF8.GetBytes(line), "gzip")[..^4]);
+        string[] command = [.. DaemonProcess.ThisVersion, "restore", path, "--only", "a", "--url", Node.HttpAddress];
+        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardError = true };
+        start.Environment["DOTNET_GCHeapHardLimit"] = "10000000";
+
+        using var process = Process.Start(start)!;
+        var errors = await process.StandardError.ReadToEndAsync();
+        await process.WaitForExitAsync();
+
+        Assert.That(errors, Does.Contain(error));
+        Assert.That(process.ExitCode, Is.EqualTo(ExitCode.Usage));
     }
 
     private static TcpListener Listen(out FakeShell shell)

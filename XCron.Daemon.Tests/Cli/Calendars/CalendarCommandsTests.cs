@@ -175,13 +175,13 @@ internal sealed class CalendarCommandsTests : SharedNode
         string[] load = ["calendar", "load", "legacy", path, Save("utf8", "2090-10-14 补班"), "--dry-run"];
 
         var unnamed = await Shell.RunAsync(load);
-        var wrong = await Shell.RunAsync([.. load, "--encoding", "cp1252"]);
+        var wrong = await Shell.RunAsync([.. load, "--encoding", "us-ascii"]);
         var read = await SucceedAsync(Shell, [.. load, "--encoding", name]);
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(unnamed.Errors, Does.Contain("name it with --encoding"));
-            Assert.That(wrong.Errors, Does.Contain($"give --encoding {name}"));
+            Assert.That(wrong.Errors, Does.Contain("has another encoding than us-ascii"));
             Assert.That(read.Output, Does.Contain("+ on 2090-10-07").And.Contain("+ on 2090-10-14"));
         }
     }

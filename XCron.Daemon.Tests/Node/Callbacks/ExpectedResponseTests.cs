@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
@@ -113,13 +112,11 @@ internal sealed class ExpectedResponseTests
     [TestCase("Content-Encoding: gzip", "gzip")]
     [TestCase("Content-Encoding: GZIP", "gzip")]
     [TestCase("content-encoding: x-gzip", "gzip")]
-    [TestCase("Content-Encoding: Deflate", "zlib")]
-    [TestCase("Content-Encoding: deflate", "raw")]
+    [TestCase("Content-Encoding: Deflate", "deflate")]
     [TestCase("Content-Encoding: BR", "br")]
-    [TestCase("Content-Encoding: identity, deflate ,, br", "zlib br")]
+    [TestCase("Content-Encoding: identity, deflate ,, br", "deflate br")]
     [TestCase("Content-Encoding: br\r\nContent-Encoding: gzip", "br gzip")]
     [TestCase("Content-Encoding: br\r\nTransfer-Encoding: gzip", "br gzip")]
-    [TestCase("X-Lost: the header", "gzip")]
     [TestCase("Content-Encoding: Identity", "")]
     [TestCase("Content-Encoding: UTF-8", "")]
     [TestCase("Content-Encoding: binary", "")]
@@ -140,6 +137,7 @@ internal sealed class ExpectedResponseTests
 
     [TestCase(1_000_000, 0, "has more than 65536 bytes")]
     [TestCase(0, 14, "is cut off")]
+    [TestCase(0, 4, "is cut off")]
     public async Task A_packed_body_that_is_too_large_or_incomplete_ends_the_run(
         int width, int lostBytes, string why, CancellationToken token)
     {
@@ -171,27 +169,9 @@ internal sealed class ExpectedResponseTests
     }
 
     /// <summary>Returns the packed bytes, one character for each.</summary>
-    private static string Pack(string text, string formats)
-    {
-        foreach (var format in formats.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-        {
-            using var packed = new MemoryStream();
-            using (Stream stream = format switch
-            {
-                "gzip" => new GZipStream(packed, CompressionMode.Compress),
-                "zlib" => new ZLibStream(packed, CompressionMode.Compress),
-                "raw" => new DeflateStream(packed, CompressionMode.Compress),
-                _ => new BrotliStream(packed, CompressionMode.Compress),
-            })
-            {
-                stream.Write(Encoding.Latin1.GetBytes(text));
-            }
-
-            text = Encoding.Latin1.GetString(packed.ToArray());
-        }
-
-        return text;
-    }
+    private static string Pack(string text, string codings) => Encoding.Latin1.GetString(
+        codings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Aggregate(Encoding.Latin1.GetBytes(text), ScriptedService.Pack));
 
     private Task<CallbackAnswer> AnswerAsync(string expect, string response, CancellationToken token) => AnswerAsync(
         expect, (stream, stop) => stream.WriteAsync(Encoding.Latin1.GetBytes($"HTTP/1.1 {response}"), stop).AsTask(),

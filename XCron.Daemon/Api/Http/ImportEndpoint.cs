@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -65,7 +66,11 @@ internal sealed class ImportEndpoint(
         // store a copy.
         var author = authors.Begin(context, note, isBulk: true);
         var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
-        var options = new ImportOptions(pause, isPaused, query[Replace] == "true") { IsPart = query[Part] == "true" };
+        var options = new ImportOptions(pause, isPaused, query[Replace] == "true")
+        {
+            IsPart = query[Part] == "true",
+            IsGzip = BodyDecoding.IsGzip(context.Request),
+        };
         var report = query[DryRun] == "true"
             ? await CheckAsync(context, options)
             : await ImportAsync(context, new ClusterTarget(state, warningLog), options);

@@ -139,7 +139,7 @@ internal readonly struct RequestBody : IDisposable
         // Dispose releases the reservation of this body, so the copy gets one of its own first.
         ClientMemory.Hold(heldBytes);
         Dispose();
-        var error = BodyDecoding.Decode(ref json, request.Headers.ContentEncoding.ToString(), maxBytes, ref heldBytes);
+        var error = BodyDecoding.Decode(ref json, request, maxBytes, ref heldBytes);
         if (error is null)
             return new RequestBody(json, heldBytes);
         ClientMemory.Release(heldBytes);

@@ -1,20 +1,24 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
+using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Platform.Files;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Cli.Backups;
 
 /// <summary>Checks and stores a backup.</summary>
 internal static class BackupFile
 {
-    /// <summary>Above the longest line that any node writes.</summary>
-    public const int MaxLineBytes = 256 * 1024 * 1024;
-
     private const int BufferBytes = 1024 * 1024;
+
+    /// <summary>Above the longest line that any node writes, unless this process has too little memory.</summary>
+    private static readonly int MaxLineBytes = (int)Math.Min(256 * 1024 * 1024, ClientMemory.MaxBytes - 1);
 
     /// <summary>
     /// Writes a new file beside the target, reads it back, and only then renames it. Until the rename the target is
@@ -32,18 +36,18 @@ internal static class BackupFile
         CancellationToken cancellationToken)
     {
         var target = TargetOf(path);
+        var isGzip = TextFile.IsGzip(path) || TextFile.IsGzip(target);
         var temporary = Path.Join(Path.GetDirectoryName(target), $".xcron-backup-{Guid.NewGuid():N}.tmp");
         try
         {
             // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
             await using (var file = PrivateFiles.Create(temporary, FileOptions.WriteThrough, BufferBytes))
             {
-                var isCompressed = path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
-                await using var gzip = isCompressed ? new GZipStream(file, CompressionLevel.Optimal) : null;
+                await using var gzip = isGzip ? new GZipStream(file, CompressionLevel.Optimal) : null;
                 await download(gzip ?? (Stream)file);
             }
 
-            var summary = await CheckAsync(temporary, cancellationToken);
+            var summary = await CheckAsync(temporary, isGzip, cancellationToken);
             if (await mayReplace(summary))
                 File.Move(temporary, target, overwrite: true);
             return summary;
@@ -60,7 +64,7 @@ internal static class BackupFile
     {
         try
         {
-            return (await CheckAsync(path, cancellationToken)).Tasks;
+            return (await CheckAsync(path, TextFile.IsGzip(path), cancellationToken)).Tasks;
         }
         catch (Exception error) when (error is FileNotFoundException or InvalidDataException)
         {
@@ -68,17 +72,32 @@ internal static class BackupFile
         }
     }
 
+    /// <summary>Reads from the beginning, and leaves the file open. A line is valid until the next one.</summary>
+    /// <exception cref="InvalidDataException">The file is damaged, or a line is too long.</exception>
+    public static async IAsyncEnumerable<LineReader.Line> ReadLinesAsync(
+        Stream file, bool isGzip, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        file.Position = 0;
+        var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
+        await using var text = await ExplainAsync<Stream>(new(ImportText.OpenAsync(reader, isGzip, cancellationToken)));
+        using var lines = new LineReader(text, MaxLineBytes);
+        while (await ExplainAsync(lines.NextAsync(cancellationToken)) is { } line)
+        {
+            yield return line.IsTooLong
+                ? throw new InvalidDataException($"line {line.Number} has more than {MaxLineBytes} bytes")
+                : line;
+        }
+    }
+
     /// <summary>The first line of a backup, or null for other lines, such as those of an export.</summary>
     /// <exception cref="InvalidDataException">The file has no such lines at all.</exception>
     public static async Task<BackupHeader?> ReadFirstLineAsync(
-        Stream file, CancellationToken cancellationToken)
+        Stream file, bool isGzip, CancellationToken cancellationToken)
     {
-        var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
-        await using var text = await ImportText.OpenAsync(reader, cancellationToken);
-        using var lines = new LineReader(text, MaxLineBytes);
-        if (await lines.NextAsync(cancellationToken) is not { Bytes: { Span: [(byte)'{', ..] } line })
-            throw new InvalidDataException("it does not begin with a JSON object");
-        return BackupHeader.Table.ReadLine(line, out var first) is null ? first : null;
+        await using var lines = ReadLinesAsync(file, isGzip, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        if (!await lines.MoveNextAsync() || lines.Current.Bytes.Span is not [(byte)'{', ..])
+            throw new InvalidDataException("it does not begin with a JSON object. The name of gzip must end in .gz");
+        return BackupHeader.Table.ReadLine(lines.Current.Bytes, out var first) is null ? first : null;
     }
 
     /// <exception cref="InvalidDataException">The line is no JSON.</exception>
@@ -92,22 +111,27 @@ internal static class BackupFile
         {
             throw new InvalidDataException($"it is {(line.IsCutOff ? "cut off" : "damaged")} in line {line.Number}");
         }
+        catch (OutOfMemoryException)
+        {
+            // A parsed line can take twenty times its size.
+            throw new InvalidDataException($"line {line.Number} is too long for the memory of this process");
+        }
     }
 
     /// <summary>
     /// Reads the whole file. It takes any kinds of lines, because the node can be of a later release.
     /// </summary>
     /// <exception cref="InvalidDataException">It is not a whole backup.</exception>
-    private static async Task<Summary> CheckAsync(string path, CancellationToken cancellationToken)
+    private static async Task<Summary> CheckAsync(string path, bool isGzip, CancellationToken cancellationToken)
     {
         await using var file = File.OpenRead(path);
-        await using var text = await ImportText.OpenAsync(PipeReader.Create(file), cancellationToken);
-        using var lines = new LineReader(text, MaxLineBytes);
-        if (await lines.NextAsync(cancellationToken) is not { } first || KeyOf(first) != BackupLines.FirstKey)
+        await using var lines = ReadLinesAsync(file, isGzip, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        if (!await lines.MoveNextAsync() || KeyOf(lines.Current) != BackupLines.FirstKey)
             throw new InvalidDataException("it does not begin like a backup");
 
-        for (var found = 0L; await lines.NextAsync(cancellationToken) is { } line; found++)
+        for (var found = 0L; await lines.MoveNextAsync(); found++)
         {
+            var line = lines.Current;
             using var json = Parse(line);
             if (KeyOf(line) != BackupLines.LastKey)
                 continue;
@@ -123,15 +147,29 @@ internal static class BackupFile
             var written = counts.Sum(static count => (decimal)count.Count);
             if (written != found)
                 throw new InvalidDataException($"its last line counts {written} lines, but there are {found}");
-            return await lines.NextAsync(cancellationToken) is null
-                ? new Summary(counts, file.Length)
-                : throw new InvalidDataException("it goes on after its last line");
+            return await lines.MoveNextAsync()
+                ? throw new InvalidDataException("it goes on after its last line")
+                : new Summary(counts, file.Length);
         }
 
         throw new InvalidDataException("it is cut off: its last line is missing");
     }
 
-    /// <summary>Follows links and refuses devices, because a rename would replace the link or the device.</summary>
+    /// <summary>.NET's own words for damaged gzip speak of an archive entry and its compression method.</summary>
+    private static async ValueTask<T> ExplainAsync<T>(ValueTask<T> reading)
+    {
+        try
+        {
+            return await reading;
+        }
+        catch (Exception damaged) when (damaged is InvalidDataException or DecoderFallbackException)
+        {
+            var cause = damaged is InvalidDataException ? ImportRefusals.DamagedGzip : ImportRefusals.DamagedUtf16;
+            throw new InvalidDataException(cause.English, damaged);
+        }
+    }
+
+    /// <summary>Follows links, and refuses pipes and devices, because a rename would replace them.</summary>
     private static string TargetOf(string path)
     {
         var file = new FileInfo(path.Length > 0 ? path : throw CommandException.Usage("FILE is empty"));
@@ -140,11 +178,31 @@ internal static class BackupFile
             throw CommandException.Usage($"{path}: is a directory; add the name of a file");
 
         // "-" would be the standard output. /dev/shm is allowed, because it has ordinary files.
-        if (path == "-" || target.Split('/') is ["", "dev" or "proc", not "shm", ..])
+        if (path == "-" || target.Split('/') is ["", "dev" or "proc", not "shm", ..] || IsSpecial(target))
             throw CommandException.Usage($"{path}: must be a file, because the backup is read again to check it");
         return Directory.Exists(Path.GetDirectoryName(target))
             ? target
             : throw CommandException.Usage($"{path}: the directory {Path.GetDirectoryName(target)} does not exist");
+    }
+
+    /// <summary>
+    /// .NET does not tell the type of a file. But a pipe, a socket and a device have no length, and none can be set.
+    /// </summary>
+    private static bool IsSpecial(string path)
+    {
+        if (new FileInfo(path) is not { Exists: true, Length: 0 })
+            return false;
+        try
+        {
+            // Opened only for reading or only for writing, a pipe would wait for its other end.
+            using var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+            file.SetLength(file.Length);
+            return false;
+        }
+        catch (Exception special) when (special is IOException or NotSupportedException or ArgumentException)
+        {
+            return true;
+        }
     }
 
     private static string KeyOf(LineReader.Line line) => BackupLines.KeyOf(line.Bytes.Span);

@@ -1,5 +1,3 @@
-using System.IO.Pipelines;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -36,22 +34,16 @@ internal sealed class BackupPart
     /// <param name="followsNeeds">Whether the option <c>needs</c> makes tasks relatives, as a chain does.</param>
     /// <exception cref="InvalidDataException">The file is damaged, or lacks a task.</exception>
     public static async Task<BackupPart> FindAsync(
-        FileStream file, string? prefix, string[] names, bool followsNeeds, CancellationToken cancellationToken)
+        IAsyncEnumerable<LineReader.Line> lines, string? prefix, string[] names, bool followsNeeds)
     {
         var part = new BackupPart();
         var missing = names.ToHashSet(StringComparer.Ordinal);
         var possibleRelatives = new List<TaskLine>();
         var toVisit = new Queue<TaskLine>();
-        await foreach (var (line, key) in ReadAsync(file, cancellationToken))
+        await foreach (var line in lines)
         {
-            if (key != BackupLines.TaskKey)
-            {
-                // A damaged line must be found now, and not while the part is being sent.
-                BackupFile.Parse(line).Dispose();
+            if (part.Examine(line) is not { } task)
                 continue;
-            }
-
-            var task = TaskLine.Of(line);
             var mayHaveRelatives = task.IsInChain || (followsNeeds && task.IsPeriodic);
             if (mayHaveRelatives)
                 possibleRelatives.Add(task);
@@ -97,14 +89,15 @@ internal sealed class BackupPart
     }
 
     /// <summary>The file with only this part. Its last line counts what is left.</summary>
-    public async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(
-        FileStream file, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(IAsyncEnumerable<LineReader.Line> lines)
     {
         using var piece = new MemoryStream();
         var number = 1L;
         var dropped = new Dictionary<string, long>(StringComparer.Ordinal);
-        await foreach (var (line, key) in ReadAsync(file, cancellationToken))
+        await foreach (var line in lines)
         {
+            var key = BackupLines.KeyOf(line.Bytes.Span);
+
             // Write line breaks until this line has the same number as in the file.
             for (; number < line.Number; number++)
                 piece.WriteByte((byte)'\n');
@@ -129,17 +122,6 @@ internal sealed class BackupPart
         yield return piece.ToArray();
     }
 
-    private static async IAsyncEnumerable<(LineReader.Line Line, string Key)> ReadAsync(
-        FileStream file, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        file.Position = 0;
-        var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
-        await using var text = await ImportText.OpenAsync(reader, cancellationToken);
-        using var lines = new LineReader(text, BackupFile.MaxLineBytes);
-        while (await lines.NextAsync(cancellationToken) is { } line)
-            yield return (line, BackupLines.KeyOf(line.Bytes.Span));
-    }
-
     /// <summary>Only the dropped lines are subtracted, so the node still notices if the file has lost one.</summary>
     private static byte[] Recount(LineReader.Line last, Dictionary<string, long> dropped)
     {
@@ -161,6 +143,30 @@ internal sealed class BackupPart
         foreach (var name in path)
             json = json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var inner) ? inner : default;
         return json.ToString();
+    }
+
+    /// <summary>
+    /// Returns null if the line is no task. It is read all the same, because damage must be found now, and not while
+    /// the part is being sent.
+    /// </summary>
+    private TaskLine? Examine(LineReader.Line line)
+    {
+        var key = BackupLines.KeyOf(line.Bytes.Span);
+        try
+        {
+            if (key == BackupLines.TaskKey)
+                return TaskLine.Of(line);
+            if (key == BackupLines.LastKey)
+                Recount(line, dropped: new() { [BackupLines.TaskCount] = 0 });
+            else
+                IsInPart(line, key);
+            return null;
+        }
+        catch (Exception damaged) when (damaged is InvalidOperationException or ArgumentException)
+        {
+            // JsonDocument finds invalid text, a wrong type and a repeated name only when they are read.
+            throw new InvalidDataException($"it is damaged in line {line.Number}");
+        }
     }
 
     private bool Add(TaskLine task)

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
+using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
 using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Backups;
@@ -66,8 +68,9 @@ internal static class RestoreCommand
         if (file is not { CanSeek: true })
             throw CommandException.Usage($"{path}: must be a file, because it is read once to check and once to write");
         var checkedFile = SizeAndTimeOf(file);
-        var origin = await DescribeAsync(cli, path, file);
-        var source = new Source(path, file, await FindPartAsync(cli, path, file), cli.Get(Paused));
+        var whole = new Source(path, file, TextFile.IsGzip(path), Part: null, cli.Get(Paused));
+        var origin = await DescribeAsync(cli, whole);
+        var source = whole with { Part = await FindPartAsync(cli, whole) };
 
         var result = await ImportAsync(cli, source, isDryRun: true);
         var found = result.Data;
@@ -207,7 +210,7 @@ internal static class RestoreCommand
             || part.Asked.IsSubsetOf(found.Errors.Select(NumberOf)));
 
     /// <summary>What --prefix and --only select from the file, or null if all of it is restored.</summary>
-    private static async Task<BackupPart?> FindPartAsync(Invocation cli, string path, FileStream file)
+    private static async Task<BackupPart?> FindPartAsync(Invocation cli, Source source)
     {
         var prefix = cli.Get(Prefix);
         var names = cli.Get(Only) ?? [];
@@ -216,13 +219,16 @@ internal static class RestoreCommand
         try
         {
             var isWhole = prefix is null && names.Length == 0;
-            return isWhole ? null : await BackupPart.FindAsync(file, prefix, names, cli.Get(Replace), cli.Interrupt);
+            return isWhole ? null : await BackupPart.FindAsync(LinesOf(cli, source), prefix, names, cli.Get(Replace));
         }
         catch (InvalidDataException error)
         {
-            throw CommandException.Usage($"{path}: {error.Message}");
+            throw CommandException.Usage($"{source.Path}: {error.Message}");
         }
     }
+
+    private static IAsyncEnumerable<LineReader.Line> LinesOf(Invocation cli, Source source) =>
+        BackupFile.ReadLinesAsync(source.File, source.IsGzip, cli.Interrupt);
 
     /// <summary>Changes if the open file is written again in place.</summary>
     private static (long Bytes, DateTime Written) SizeAndTimeOf(FileStream file) =>
@@ -257,24 +263,24 @@ internal static class RestoreCommand
             select BackupWords.Count(count, kind.Kind));
     }
 
-    private static async Task<string> DescribeAsync(Invocation cli, string path, FileStream file)
+    private static async Task<string> DescribeAsync(Invocation cli, Source source)
     {
         try
         {
-            return await BackupFile.ReadFirstLineAsync(file, cli.Interrupt) is { } first
+            return await BackupFile.ReadFirstLineAsync(source.File, source.IsGzip, cli.Interrupt) is { } first
                 ? $"Backup of {cli.Times.Full(new Moment(first.TimeMs))}, by xcron {first.Release}."
                     + (first.IsStale ? " It is stale, so it can lack changes from before that time." : "")
                 : "This is an export. It has no last line, so lines that are missing cannot be noticed.";
         }
         catch (InvalidDataException error)
         {
-            throw CommandException.Usage($"{path}: is not a backup: {error.Message}");
+            throw CommandException.Usage($"{source.Path}: is not a backup: {error.Message}");
         }
     }
 
     private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
-        var (path, file, part, isPaused) = source;
+        var (path, file, isGzip, part, isPaused) = source;
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
@@ -288,7 +294,8 @@ internal static class RestoreCommand
                     ("part", part is null ? null : "true"),
                 ],
                 Body = () => ShowProgressAsync(
-                    cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),
+                    cli, file, part?.PiecesAsync(LinesOf(cli, source)) ?? ReadAsync(cli, file), isDryRun),
+                IsGzip = isGzip && part is null,
                 IsRepeatable = true,
                 IsDryRun = isDryRun,
                 Timeout = MaxSilence,
@@ -365,5 +372,5 @@ internal static class RestoreCommand
     }
 
     /// <summary>What is restored. Without a part, that is the whole file.</summary>
-    private sealed record Source(string Path, FileStream File, BackupPart? Part, bool IsPaused);
+    private sealed record Source(string Path, FileStream File, bool IsGzip, BackupPart? Part, bool IsPaused);
 }

@@ -34,7 +34,7 @@ internal static class HistoryCommand
     private static readonly Option<bool> AsCsv = Options.Switch("--csv", "Write all rows as CSV, in UTF-8");
 
     private static readonly Option<bool> ForExcel =
-        Options.Switch("--excel", "Like --csv, with the byte order mark that Excel needs for Chinese text");
+        Options.Switch("--excel", "Like --csv, in a form in which Excel keeps Chinese text and long ids");
 
     private static readonly string[] CsvHeadings =
     [
@@ -212,7 +212,7 @@ internal static class HistoryCommand
                 Time(row.EndTime), Number(row.Attempt), Number(row.HttpStatus), row.Work, row.Error, row.Message,
                 row.Worker, row.Url, row.Queue, row.Node, Number(row.Missed == 0 ? null : row.Missed),
                 Time(row.MissedUntil ?? row.DismissedUntil), row.By, row.User, row.Note,
-            ]));
+            ], cli.Get(ForExcel)));
             if (lines.Length >= MaxCharacters)
                 Flush();
         }

@@ -1,7 +1,8 @@
+using System.IO.Compression;
 using System.Text;
 using System.Text.Unicode;
-using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -19,17 +20,35 @@ internal static class TextFile
     public static async Task<byte[]> ReadBytesAsync(string path, Invocation cli)
     {
         await using var file = path == "-" ? null : Open(path);
+        await using var gzip =
+            file is not null && IsGzip(path) ? new GZipStream(file, CompressionMode.Decompress) : null;
         using var content = new MemoryStream();
         var step = new byte[64 * 1024];
-        var input = file ?? cli.Terminal.Input;
-        while (await input.ReadAsync(step, cli.Interrupt).AsTask().WaitAsync(cli.Interrupt) is > 0 and var count)
+        var input = gzip ?? file ?? cli.Terminal.Input;
+        try
         {
-            content.Write(step, 0, count);
-            if (content.Length > MaxBytes)
-                throw CommandException.Usage($"{path}: is too large; must have at most {MaxBytes >> 20} MiB");
+            while (await input.ReadAsync(step, cli.Interrupt).AsTask().WaitAsync(cli.Interrupt) is > 0 and var count)
+            {
+                content.Write(step, 0, count);
+                if (content.Length > MaxBytes)
+                    throw CommandException.Usage($"{path}: is too large; must have at most {MaxBytes >> 20} MiB");
+            }
+        }
+        catch (InvalidDataException)
+        {
+            throw CommandException.Usage($"{path}: {ImportRefusals.DamagedGzip.English}");
         }
 
         return content.ToArray();
+    }
+
+    /// <summary>Whether the name ends in .gz. For a link such as "latest", the name of its target counts too.</summary>
+    public static bool IsGzip(string path)
+    {
+        var target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true) : null;
+        return EndsInGz(path) || (target is not null && EndsInGz(target.Name));
+
+        static bool EndsInGz(string name) => name.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>Opens any file for reading, or says why that is not possible.</summary>
@@ -54,28 +73,29 @@ internal static class TextFile
     /// <param name="legacy">What --encoding names. It is used only if the file is neither UTF-8 nor UTF-16.</param>
     public static string Decode(string path, byte[] bytes, LegacyEncoding? legacy = null)
     {
-        // This unpacks gzip, converts UTF-16 to UTF-8, and drops a byte order mark. The API uses the same code, so it
-        // reserves memory for what it unpacks, which must be released.
-        var heldBytes = 0L;
-        var error = BodyDecoding.Decode(ref bytes, contentEncoding: "", MaxBytes, ref heldBytes);
-        ClientMemory.Release(heldBytes);
+        // One command can read files in UTF-8 beside those for which --encoding is meant.
+        var marked = TextEncodings.OfMark(bytes);
+        var encoding = marked ?? (legacy?.Named is { } named && !Utf8.IsValid(bytes) ? named : TextEncodings.Utf8);
+        if (encoding is not (UnicodeEncoding or UTF32Encoding) && bytes.Contains((byte)0))
+        {
+            throw CommandException.Usage(
+                $"{path}: is not text; save it as UTF-8, and a spreadsheet as CSV. The name of gzip must end in .gz");
+        }
 
-        // These bytes begin a zip file, such as .xlsx.
-        if (bytes is [(byte)'P', (byte)'K', 3, 4, ..])
-            throw CommandException.Usage($"{path}: is not text; save a spreadsheet as CSV in UTF-8");
-        if (error is not null || bytes.Contains((byte)0))
-            throw CommandException.Usage($"{path}: is not text; must be saved as UTF-8 or UTF-16");
-        if (Utf8.IsValid(bytes))
-            return WithPlainLineEnds(Encoding.UTF8.GetString(bytes));
-
-        // GBK and Windows-1252 cannot be told apart, so guessing could change a title or a body.
-        Utf8.ToUtf16(bytes, new char[bytes.Length], out var validBytes, out _, replaceInvalidSequences: false);
-        var line = bytes.AsSpan(0, validBytes).Count((byte)'\n') + 1;
-        return legacy is null
-            ? throw CommandException.Usage($"{path}:{line}: has another encoding, such as GBK; must be saved as UTF-8")
-            : WithPlainLineEnds(legacy.Decode($"{path}:{line}", bytes));
+        var content = bytes.AsSpan(marked?.Preamble.Length ?? 0);
+        try
+        {
+            var text = encoding.GetString(content);
+            return text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+        }
+        catch (DecoderFallbackException invalid)
+        {
+            var valid = content[..Math.Clamp(invalid.Index, 0, content.Length)];
+            var line = TextEncodings.DecodeLossy(encoding, valid).AsSpan().Count('\n') + 1;
+            var advice = legacy is null || marked is not null
+                ? "must be saved as UTF-8"
+                : $"name it with --encoding, such as {LegacyEncoding.Examples}";
+            throw CommandException.Usage($"{path}:{line}: has another encoding than {encoding.WebName}; {advice}");
+        }
     }
-
-    private static string WithPlainLineEnds(string text) =>
-        text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
 }

@@ -2,13 +2,23 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Output;
 
-/// <summary>Lines by RFC 4180, in which no cell is a formula for a spreadsheet or a command for a terminal.</summary>
+/// <summary>Lines by RFC 4180, in which no value is a formula for a spreadsheet or a command for a terminal.</summary>
 internal static class Csv
 {
     /// <summary>Spreadsheets in East Asia also take the wide forms.</summary>
     private const string FormulaStarts = "=+-@＝＋－＠";
 
-    public static string LineOf(IEnumerable<string?> cells) => $"{string.Join(',', cells.Select(CellOf))}\r\n";
+    /// <summary>Excel shows a longer number as 1.23E+11, and keeps only 15 of its digits.</summary>
+    private const int MaxExcelDigits = 11;
+
+    public static string LineOf(IEnumerable<string?> cells, bool isForExcel = false) =>
+        $"{string.Join(',', cells.Select(cell => isForExcel ? ExcelCellOf(cell) : CellOf(cell)))}\r\n";
+
+    /// <summary>Writes digits that Excel would change as ="007", which it shows as that text.</summary>
+    private static string ExcelCellOf(string? value) =>
+        value is { Length: > MaxExcelDigits } or ['0', _, ..] && value.All(char.IsAsciiDigit)
+            ? $"\"=\"\"{value}\"\"\""
+            : CellOf(value);
 
     /// <summary>Some spreadsheets split at semicolons, and would begin a new cell there.</summary>
     private static string CellOf(string? value)

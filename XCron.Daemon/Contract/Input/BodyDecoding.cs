@@ -1,37 +1,32 @@
-using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Text;
+using Microsoft.Net.Http.Headers;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Contract.Input;
 
-/// <summary>Turns a body in gzip or UTF-16 into plain UTF-8. The first bytes show the format.</summary>
+/// <summary>Turns a body in gzip or UTF-16 into plain UTF-8. A header or a byte order mark names the form.</summary>
 internal static class BodyDecoding
 {
     private const int StepBytes = 16 * 1024;
 
-    private static readonly Encoding LittleEndian =
-        new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true);
-
-    private static readonly Encoding BigEndian =
-        new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true);
-
-    private static readonly ApiError Damaged =
-        ApiError.BadRequest(RequestRefusals.DamagedGzip);
-
     /// <summary>Whether the body begins like a JSON object in UTF-8, so that nothing needs to be done.</summary>
     public static bool IsPlain(ReadOnlySpan<byte> body) => body is [] or [(byte)'{', not 0, ..];
 
+    public static bool IsGzip(HttpRequest request) =>
+        request.Headers.ContentEncoding.ToString().ToUpperInvariant() is "GZIP" or "X-GZIP";
+
     /// <summary>Returns the error, or null.</summary>
     /// <param name="body">The body as it was sent. Becomes UTF-8 without a byte order mark.</param>
-    /// <param name="contentEncoding">The header Content-Encoding, or empty.</param>
     /// <param name="maxBytes">The limit for the body after unpacking.</param>
     /// <param name="heldBytes">What was reserved in <see cref="ClientMemory"/>. The caller releases it.</param>
-    public static ApiError? Decode(ref byte[] body, string contentEncoding, int maxBytes, ref long heldBytes)
+    public static ApiError? Decode(ref byte[] body, HttpRequest request, int maxBytes, ref long heldBytes)
     {
+        var contentEncoding = request.Headers.ContentEncoding.ToString();
         if (contentEncoding.ToUpperInvariant() is "BR" or "DEFLATE" or "ZSTD" or "COMPRESS")
             return ApiError.BadRequest(RequestRefusals.WrongEncoding(contentEncoding));
-        return (body is [0x1F, 0x8B, ..] ? Unpack(ref body, maxBytes, ref heldBytes) : null) ?? ToUtf8(ref body);
+        return (IsGzip(request) ? Unpack(ref body, maxBytes, ref heldBytes) : null) ?? ToUtf8(ref body, request);
     }
 
     private static ApiError? Unpack(ref byte[] body, int maxBytes, ref long heldBytes)
@@ -54,36 +49,34 @@ internal static class BodyDecoding
         }
         catch (InvalidDataException)
         {
-            return Damaged;
+            return ApiError.BadRequest(RequestRefusals.DamagedGzip);
         }
 
-        // GZipStream does not notice a body that is cut off. A whole body ends with four bytes that give the unpacked
-        // size of its last part. In a cut one, these are arbitrary bytes, and almost always larger than what was
-        // unpacked.
-        if (body.Length < sizeof(uint) || BinaryPrimitives.ReadUInt32LittleEndian(body.AsSpan(^4)) > unpacked.Length)
-            return Damaged;
         body = unpacked.ToArray();
         return null;
     }
 
-    /// <summary>Windows writes UTF-16 and byte order marks. Without a mark, JSON begins with ASCII.</summary>
-    private static ApiError? ToUtf8(ref byte[] body)
+    /// <summary>Invalid UTF-8 is left to the reader of the JSON, which names the byte.</summary>
+    private static ApiError? ToUtf8(ref byte[] body, HttpRequest request)
     {
-        var encoding = body switch
-        {
-            [0xFF, 0xFE, ..] or [not 0, 0, ..] => LittleEndian,
-            [0xFE, 0xFF, ..] or [0, not 0, ..] => BigEndian,
-            _ => null,
-        };
+        var encoding = TextEncodings.OfMark(body) ?? CharsetOf(request);
         try
         {
-            body = encoding is null ? body : Encoding.Convert(encoding, Encoding.UTF8, body);
-            body = body.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? body[Encoding.UTF8.Preamble.Length..] : body;
-            return null;
+            // JSON is always Unicode. Libraries put other charsets into the header by default, whatever they send.
+            if (encoding is UnicodeEncoding or UTF32Encoding)
+                body = Encoding.Convert(encoding, Encoding.UTF8, body);
         }
         catch (DecoderFallbackException)
         {
             return ApiError.BadRequest(RequestRefusals.NotUtf16);
         }
+
+        body = body.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? body[Encoding.UTF8.Preamble.Length..] : body;
+        return body.Contains((byte)0) ? ApiError.BadRequest(RequestRefusals.NotText) : null;
     }
+
+    private static Encoding? CharsetOf(HttpRequest request) =>
+        MediaTypeHeaderValue.TryParse(request.ContentType, out var type) && type.Charset.HasValue
+            ? TextEncodings.Find(HeaderUtilities.RemoveQuotes(type.Charset).ToString())
+            : null;
 }

@@ -11,14 +11,10 @@ internal static class ContentCodings
     private const int MaxCodings = 4;
     private const int StepBytes = 4096;
 
-    /// <returns>The body as it was before its codings. If that fails, the same bytes with the reason.</returns>
+    /// <returns>The body as it was before its codings. If that fails, its beginning with the reason.</returns>
     public static ResponseBody Undo(ResponseBody body, HttpResponseMessage response, int maxBytes)
     {
         var codings = CodingsOf(response);
-
-        // A proxy may have dropped the header. No text begins with these bytes.
-        if (codings.Length == 0 && body.Bytes.Span is [0x1F, 0x8B, ..])
-            codings = ["gzip"];
         if (codings.Length == 0 || body.Bytes.IsEmpty)
             return body;
         if (codings.Length > MaxCodings || !codings.All(IsKnown))
@@ -28,25 +24,18 @@ internal static class ContentCodings
 
         // Why the bytes are not the whole content, or null if they are. The first reason is kept.
         var why = body.WhyUnknown;
-        try
+        for (var index = codings.Length - 1; index >= 0; index--)
         {
-            for (var index = codings.Length - 1; index >= 0; index--)
-            {
-                bytes = Unpack(bytes, codings[index], maxBytes);
-                why ??= bytes.Length > maxBytes ? ResponseBody.TooLarge(maxBytes) : null;
-            }
-        }
-        catch (Exception damaged) when (damaged is InvalidDataException or InvalidOperationException or IOException)
-        {
-            return body with { WhyUnknown = why ?? ResponseBody.Compressed };
+            if (!TryUnpack(ref bytes, codings[index], maxBytes))
+                why ??= bytes.Length == 0 ? ResponseBody.Compressed : "is cut off";
+            why ??= bytes.Length > maxBytes ? ResponseBody.TooLarge(maxBytes) : null;
         }
 
-        // The streams of .NET do not report that packed data ends too early.
         return body with
         {
             Bytes = bytes.AsMemory(0, Math.Min(bytes.Length, maxBytes)),
-            WhyUnknown = why ?? (bytes.Length == 0 ? ResponseBody.Compressed : null),
-            MayBeCut = true,
+            WhyUnknown = why,
+            MayBeCut = false,
         };
     }
 
@@ -65,27 +54,31 @@ internal static class ContentCodings
     private static bool IsKnown(string coding) => coding is "gzip" or "x-gzip" or "deflate" or "br";
 
     /// <summary>Stops soon after <paramref name="maxBytes"/>, because a small body can unpack to gigabytes.</summary>
-    private static byte[] Unpack(byte[] packed, string coding, int maxBytes)
+    /// <param name="bytes">Becomes what was unpacked, also if the rest is missing or damaged.</param>
+    private static bool TryUnpack(ref byte[] bytes, string coding, int maxBytes)
     {
-        var source = new MemoryStream(packed);
+        var source = new MemoryStream(bytes);
         using Stream stream = coding switch
         {
             "br" => new BrotliStream(source, CompressionMode.Decompress),
-            "deflate" when HasZlibHeader(packed) => new ZLibStream(source, CompressionMode.Decompress),
-            "deflate" => new DeflateStream(source, CompressionMode.Decompress),
+            "deflate" => new ZLibStream(source, CompressionMode.Decompress),
             _ => new GZipStream(source, CompressionMode.Decompress),
         };
         using var unpacked = new MemoryStream();
         Span<byte> step = stackalloc byte[StepBytes];
-        while (unpacked.Length <= maxBytes && stream.Read(step) is > 0 and var count)
-            unpacked.Write(step[..count]);
-        return unpacked.ToArray();
+        try
+        {
+            while (unpacked.Length <= maxBytes && stream.Read(step) is > 0 and var count)
+                unpacked.Write(step[..count]);
+            return true;
+        }
+        catch (Exception damaged) when (damaged is InvalidDataException or InvalidOperationException or IOException)
+        {
+            return false;
+        }
+        finally
+        {
+            bytes = unpacked.ToArray();
+        }
     }
-
-    /// <summary>
-    /// "deflate" means the format of RFC 1950, but some servers leave out its header. That header names the method 8,
-    /// and its two bytes, read as one number, are a multiple of 31.
-    /// </summary>
-    private static bool HasZlibHeader(byte[] packed) =>
-        packed is [var method, var flags, ..] && (method & 0x0F) == 8 && ((method << 8) | flags) % 31 == 0;
 }

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Net;
-using System.Text;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Node.Callbacks;
 
@@ -22,7 +22,6 @@ internal sealed partial record ResponseBody
     /// <summary>A fast target always has more bytes ready, and must not keep a thread to itself.</summary>
     private const int MaxReadsInTurn = 128;
 
-    private static readonly Encoding Utf8 = new UTF8Encoding(false, throwOnInvalidBytes: true);
     private static readonly ResponseBody NothingKept = new();
 
     public ResponseEnd End { get; init; }
@@ -30,7 +29,7 @@ internal sealed partial record ResponseBody
     /// <summary>The beginning that was kept, unpacked.</summary>
     public ReadOnlyMemory<byte> Bytes { get; init; }
 
-    /// <summary>The header. If it has no charset, HTML and XML can declare theirs in the body.</summary>
+    /// <summary>The header. Without a charset in it or a byte order mark, the body is UTF-8.</summary>
     public string ContentType { get; init; } = "";
 
     /// <summary>Why <see cref="Bytes"/> is not the whole content, as a text after "the response". Or null.</summary>
@@ -102,31 +101,25 @@ internal sealed partial record ResponseBody
     public string Show()
     {
         var shown = Bytes.Span[..Math.Min(Bytes.Length, MaxShownBytes)];
+        if (shown.IsEmpty)
+            return "";
+
+        // A cut in the middle of a character leaves a replacement character.
         var isCut = WhyUnknown is not null || shown.Length < Bytes.Length;
-        var text = shown.IsEmpty ? null : TryDecode(shown, isCut);
-        return text is null || Control().IsMatch(text) ? "" : text;
+        var text = isCut ? Decode(shown).TrimEnd('\uFFFD') : Decode(shown);
+        return NoText().IsMatch(text) ? "" : text;
     }
 
     /// <summary>All that was kept. Bytes that are invalid in its charset are replaced.</summary>
-    public string Decode() => TryDecode(Bytes.Span, isCut: false) ?? Encoding.UTF8.GetString(Bytes.Span);
+    public string Decode() => Decode(Bytes.Span);
 
-    /// <summary>Returns null if the bytes are valid neither in the declared charset nor in UTF-8.</summary>
-    /// <param name="isCut">Whether the bytes may end in the middle of a character.</param>
-    private string? TryDecode(ReadOnlySpan<byte> body, bool isCut)
+    private string Decode(ReadOnlySpan<byte> bytes)
     {
-        var declared = body switch
-        {
-            [0xEF, 0xBB, 0xBF, ..] => Utf8,
-            [0xFF, 0xFE, ..] => FindOrUtf8("utf-16le"),
-            [0xFE, 0xFF, ..] => FindOrUtf8("utf-16be"),
-            _ => DeclaredIn(ContentType)
-                ?? (body.TrimStart(" \t\r\n"u8) is [(byte)'<', ..] ? DeclaredIn(Encoding.Latin1.GetString(body)) : null)
-                ?? Utf8,
-        };
-
-        // Many servers declare ISO-8859-1 by default and send UTF-8. Any bytes are valid in such a charset.
-        var (first, second) = declared.IsSingleByte ? (Utf8, declared) : (declared, Utf8);
-        return TryDecodeAs(body, isCut, first) ?? TryDecodeAs(body, isCut, second);
+        var named = Charset().Match(ContentType) is { Success: true } charset
+            ? TextEncodings.Find(charset.Groups[1].Value)
+            : null;
+        var encoding = TextEncodings.OfMark(bytes) ?? named ?? TextEncodings.Utf8;
+        return TextEncodings.DecodeLossy(encoding, bytes).TrimStart('\uFEFF');
     }
 
     /// <summary>Null if the head does not say how long the body is.</summary>
@@ -137,43 +130,11 @@ internal sealed partial record ResponseBody
         return response.Headers.TransferEncodingChunked == true ? null : response.Content.Headers.ContentLength;
     }
 
-    private static Encoding? DeclaredIn(string text) =>
-        Charset().Match(text) is { Success: true } found ? FindOrUtf8(found.Groups[1].Value) : null;
-
-    private static Encoding FindOrUtf8(string name)
-    {
-        var encoder = EncoderFallback.ExceptionFallback;
-        var decoder = DecoderFallback.ExceptionFallback;
-        try
-        {
-            return CodePagesEncodingProvider.Instance.GetEncoding(name, encoder, decoder)
-                ?? Encoding.GetEncoding(name, encoder, decoder);
-        }
-        catch (Exception unknown) when (unknown is ArgumentException or NotSupportedException)
-        {
-            return Utf8;
-        }
-    }
-
-    private static string? TryDecodeAs(ReadOnlySpan<byte> body, bool isCut, Encoding encoding)
-    {
-        var letters = new char[encoding.GetMaxCharCount(body.Length)];
-        try
-        {
-            var length = encoding.GetDecoder().GetChars(body, letters, flush: !isCut);
-            return new string(letters.AsSpan(0, length).TrimStart('\uFEFF'));
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
-        }
-    }
-
-    [GeneratedRegex("""(?:charset|encoding)=["']?([\w-]+)""", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex("""charset=["']?([\w-]+)""", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Charset();
 
-    [GeneratedRegex(@"[\p{Cc}-[\t\n\r]]")]
-    private static partial Regex Control();
+    [GeneratedRegex(@"[\p{Cc}\uFFFD-[\t\n\r]]")]
+    private static partial Regex NoText();
 }
 
 /// <summary>How the reading of a response has ended.</summary>

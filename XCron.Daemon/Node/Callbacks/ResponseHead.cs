@@ -6,12 +6,15 @@ namespace XCron.Daemon.Node.Callbacks;
 
 /// <summary>
 /// Repairs the head of a response before .NET reads it.
-/// <para>It drops a line that is no header. .NET would refuse the response, and a run that has succeeded would be sent
-/// again.</para>
 /// <para>
-/// It adds "Connection: close" to a response after which the target closes the connection without saying so: one in
-/// HTTP/1.0 without keep-alive, or one to a request that asked for it (RFC 9112, 9.3 and 9.6). .NET looks only at that
-/// header. It would send the next callback on the closing connection, where it is lost.
+/// It drops a line that is no header. PHP writes its start-up warnings among the headers, and does not check the names
+/// that a script gives to header(). IIS can repeat the status line. .NET would refuse such a response, and a run that
+/// has succeeded would be sent again.
+/// </para>
+/// <para>
+/// It adds "Connection: close" to a response after which the target closes the connection without saying so. Python's
+/// http.server does that in HTTP/1.0, and after a request that asked for it (RFC 9112, 9.3 and 9.6). .NET looks only at
+/// that header. It would send the next callback on the closing connection, where it is lost.
 /// </para>
 /// </summary>
 internal static partial class ResponseHead
@@ -79,11 +82,8 @@ internal static partial class ResponseHead
         return keepsConnection ? head : $"{valid}\nConnection: close\r";
     }
 
-    /// <summary>
-    /// Matches a line that is no header, and the indented lines that continue it. There are two kinds: a line that is
-    /// not indented and does not begin with "Name:", and an indented line right after the status line.
-    /// </summary>
-    [GeneratedRegex(@"(\n(?![ \t]|[-!#$%&'*+.^_`|~0-9A-Za-z]+ *:)|\n(?<=\A.*\n)[ \t]).*(\n[ \t].*)*")]
+    /// <summary>Matches a line that does not begin with "Name:", and the indented lines that continue it.</summary>
+    [GeneratedRegex(@"\n(?![ \t]|[-!#$%&'*+.^_`|~0-9A-Za-z]+ *:).*(\n[ \t].*)*")]
     private static partial Regex NoHeader();
 
     /// <summary>Matches the line break and the empty line that end the head.</summary>

@@ -29,6 +29,23 @@ internal static class PrivateFiles
         });
     }
 
+    /// <summary>
+    /// Opens what exists for writing, as a shell's "&gt;" does, so a named pipe waits for its reader. A new file is
+    /// private, also at the end of a link.
+    /// </summary>
+    public static FileStream Overwrite(string path)
+    {
+        if (OperatingSystem.IsWindows())
+            return Path.Exists(path) ? File.Create(path) : Create(path);
+
+        return new FileStream(path, new FileStreamOptions
+        {
+            Mode = FileMode.Create,
+            Access = FileAccess.Write,
+            UnixCreateMode = OwnersFile,
+        });
+    }
+
     /// <summary>A folder that exists stays as it is.</summary>
     public static DirectoryInfo CreateFolder(string path) => OperatingSystem.IsWindows()
         ? Closed(new DirectorySecurity(), inheritance: "OICI").CreateDirectory(path)

@@ -65,7 +65,17 @@ internal static class ImportRefusals
         "All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.",
         "所有任务都已恢复。如果状态仍显示有任务丢失，请使用 xcron accept-loss。");
 
-    public static Wording Damaged(object? why) => new("the file is damaged: {0}", "文件已损坏：{0}", why);
+    public static readonly Wording DamagedGzip = new(
+        "the file is damaged: it is named as gzip, but is cut off or not valid gzip",
+        "文件已损坏：它标明为 gzip，但被截断或不是有效的 gzip");
+
+    public static readonly Wording DamagedUtf16 = new(
+        "the file is damaged: it begins like UTF-16, but is not valid UTF-16",
+        "文件已损坏：它以 UTF-16 开头，但不是有效的 UTF-16");
+
+    public static readonly Wording NotText = new(
+        "the line is not text in UTF-8. gzip needs the header Content-Encoding: gzip, and UTF-16 a byte order mark",
+        "该行不是 UTF-8 文本。gzip 需要请求头 Content-Encoding: gzip，UTF-16 需要字节顺序标记");
 
     public static readonly Wording LineCutOff =
         new("the file is cut off in this line, which is not JSON", "文件在这一行被截断，该行不是 JSON");

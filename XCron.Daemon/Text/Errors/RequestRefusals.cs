@@ -90,8 +90,13 @@ internal static class RequestRefusals
         "«until» is given, so action must be \"pause\" or \"dismiss\"",
         "给出了 «until» 时，action 必须是 \"pause\" 或 \"dismiss\"");
 
-    public static readonly Wording DamagedGzip =
-        new("the body begins like gzip, but it is damaged or cut off", "请求体以 gzip 格式开头，但已损坏或被截断");
+    public static readonly Wording DamagedGzip = new(
+        "Content-Encoding is gzip, but the body is damaged, cut off, or not in gzip",
+        "Content-Encoding 是 gzip，但请求体已损坏、被截断，或者不是 gzip 格式");
+
+    public static readonly Wording NotText = new(
+        "the body is not text in UTF-8. gzip needs the header Content-Encoding: gzip, and UTF-16 a byte order mark",
+        "请求体不是 UTF-8 文本。gzip 需要请求头 Content-Encoding: gzip，UTF-16 需要字节顺序标记");
 
     public static Wording WrongEncoding(object? encoding) => new(
         "Content-Encoding is {0}; must be gzip, or none",

@@ -27,7 +27,7 @@ internal sealed class BackupTests
     {
         yield return Form("a byte order mark", text => [.. Encoding.UTF8.Preamble, .. Utf8(text)]);
         yield return Form("PowerShell", text => Encoding.Unicode.GetBytes($"\uFEFF{text.ReplaceLineEndings("\r\n")}"));
-        yield return Form("UTF-16 without a mark", Encoding.BigEndianUnicode.GetBytes);
+        yield return Form("big-endian UTF-16", text => Encoding.BigEndianUnicode.GetBytes($"\uFEFF{text}"));
         yield return Form("curl --data", text => Utf8(text.ReplaceLineEndings("")));
         yield return Form("jq --sort-keys", text => Utf8(Indented(text)));
         yield return Form("jq, UTF-16, gzip", text => Gzip(Encoding.Unicode.GetBytes($"\uFEFF{Indented(text)}")));
@@ -182,9 +182,42 @@ internal sealed class BackupTests
         var file = Gzip(Utf8(await _old.Host.SaveAsync("backup")));
         file[^6] ^= 1;
 
-        var import = await _new.Host.SendAsync(ApiHost.Request("POST", Import, file));
+        var import = await ImportFileAsync(file);
 
         Assert.That(import.Message, Does.Contain("the file is damaged"));
+    }
+
+    [Test]
+    public async Task A_compressed_file_is_refused_wherever_it_is_cut_off([Values("backup", "export")] string call)
+    {
+        var file = Gzip(Utf8(await _old.Host.SaveAsync(call)));
+
+        for (var length = 2; length < file.Length; length++)
+        {
+            var import = await ImportFileAsync(file[..length], DryRun);
+            Assert.That(import.Text, Does.Contain("named as gzip"), $"after {length} bytes");
+        }
+    }
+
+    [Test]
+    public async Task Invalid_UTF_16_is_refused_and_not_replaced()
+    {
+        var file = Encoding.Unicode.GetBytes($"\uFEFF{Line(1, "a")}".Replace("a.test", "a.test/~"));
+        file[file.AsSpan().IndexOf("~\0"u8) + 1] = 0xD8;
+
+        var import = await ImportFileAsync(file);
+
+        Assert.That(import.Message, Does.Contain("not valid UTF-16"));
+    }
+
+    [Test]
+    public async Task Gzip_without_its_header_is_refused_with_the_header()
+    {
+        var file = Gzip(Utf8(await _old.Host.SaveAsync("backup")));
+
+        var import = await _new.Host.SendAsync(ApiHost.Request("POST", Import, file));
+
+        Assert.That(import.Text, Does.Contain("Content-Encoding: gzip"));
     }
 
     [Test]
@@ -310,11 +343,19 @@ internal sealed class BackupTests
 
     private async Task<string[]> LinesAsync() => (await _old.Host.SaveAsync("backup")).Split('\n')[..^1];
 
+    /// <summary>Sends the file in small pieces, and names gzip as a client must.</summary>
+    private Task<ApiAnswer> ImportFileAsync(byte[] file, string target = Import)
+    {
+        var context = ApiHost.ChunkedRequest(target, file, 7);
+        context.Request.Headers.ContentEncoding = file is [0x1F, 0x8B, ..] ? "gzip" : "identity";
+        return _new.Host.SendAsync(context);
+    }
+
     private async Task AssertIsImportedAsync(string call, Func<string, byte[]> save)
     {
         var text = await _old.Host.SaveAsync(call);
 
-        var import = await _new.Host.SendAsync(ApiHost.ChunkedRequest(Import, save(text), 7));
+        var import = await ImportFileAsync(save(text));
 
         Assert.That(import.Code, Is.Zero, import.Text);
 

@@ -107,7 +107,7 @@ internal sealed class FileImport(
     {
         try
         {
-            await using var text = await ImportText.OpenAsync(file, cancellationToken);
+            await using var text = await ImportText.OpenAsync(file, options.IsGzip, cancellationToken);
             using var lines = new LineReader(text, _maxLineBytes);
             while (!report.HasStopped && await lines.NextAsync(cancellationToken) is { } line)
                 await ImportLineAsync(line);
@@ -118,14 +118,20 @@ internal sealed class FileImport(
                 report.NoteCutOff(_lineNumber);
             }
         }
-        catch (Exception exception) when (exception is InsufficientMemoryException or InvalidDataException)
+        catch (Exception exception) when (RefusalOf(exception) is { } error)
         {
             await _batch.WriteAsync();
-            report.Stop(_lineNumber + 1, exception is InsufficientMemoryException
-                ? ClientMemory.Refusal
-                : ApiError.BadRequest(ImportRefusals.Damaged(exception.Message)));
+            report.Stop(_lineNumber + 1, error);
         }
     }
+
+    private static ApiError? RefusalOf(Exception reading) => reading switch
+    {
+        InsufficientMemoryException => ClientMemory.Refusal,
+        InvalidDataException => ApiError.BadRequest(ImportRefusals.DamagedGzip),
+        DecoderFallbackException => ApiError.BadRequest(ImportRefusals.DamagedUtf16),
+        _ => null,
+    };
 
     private async ValueTask ImportLineAsync(LineReader.Line line)
     {
@@ -134,6 +140,7 @@ internal sealed class FileImport(
         var key = line.IsTooLong ? TaskLineKind.Instance.Key : BackupLines.KeyOf(line.Bytes.Span);
         var error = key switch
         {
+            _ when line.Number == 1 && line.Bytes.Span.Contains((byte)0) => ApiError.BadRequest(ImportRefusals.NotText),
             _ when line.IsCutOff => ApiError.BadRequest(ImportRefusals.LineCutOff),
             BackupLines.FirstKey => await BeginBackupAsync(line),
             BackupLines.LastKey => EndBackup(line),
@@ -350,4 +357,7 @@ internal sealed record ImportOptions(PauseMessage Pause, bool IsPaused, bool Rep
 {
     /// <summary>Whether the client has left out some tasks of the backup.</summary>
     public bool IsPart { get; init; }
+
+    /// <summary>Whether the header Content-Encoding names gzip.</summary>
+    public bool IsGzip { get; init; }
 }

@@ -47,6 +47,9 @@ internal sealed class TaskValidator(
     private static readonly ApiError RenameOutsideApply =
         ApiError.BadRequest(TaskRefusals.RenameOutsideApply);
 
+    private static readonly ApiError UrlWithFragment =
+        new(ApiCode.BadUrl, FieldRefusals.UrlWithFragment) { MayBeRepeatedCreate = true };
+
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
     private readonly TaskDefaults _defaults = new(
@@ -104,6 +107,9 @@ internal sealed class TaskValidator(
     /// <summary>Refuses what a stored task may keep, but no task may newly get. Its schedule must be valid.</summary>
     public ApiError? RefuseIfNew(in TaskDraft task, in TaskDraft before, long nowMs)
     {
+        if (task.Bytes(TaskFields.Url).Contains((byte)'#') && !task.IsSame(TaskFields.Url, in before))
+            return UrlWithFragment;
+
         var hasNewZone = task.IsSet(TaskFields.Timezone) && !task.IsSame(TaskFields.Timezone, in before);
         var ofZone = hasNewZone
             ? RefusalOfNew(ScheduleParser.RefuseZoneIfNew(_timezones.Of(task.Bytes(TaskFields.Timezone))))
