@@ -153,7 +153,7 @@ internal static class FieldRefusals
     public static Wording WrongUrl(object? url, object? why, object? expected) =>
         new("«callback.url»{0} {1}; must be {2}", "«callback.url»{0} {1}。请填写：{2}", url, why, expected);
 
-    public static readonly Wording UrlWithFragment = new(
+    public static readonly Wording UrlWithFragment = Wording.Marked(
         "«callback.url» has a \"#\", and nothing from there on would be sent. Write it as %23, or remove that part",
         "«callback.url» 含有 \"#\"，它及其后的内容不会被发送。请把它写成 %23，或删除这一部分");
 
