@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -8,11 +7,6 @@ namespace XCron.Daemon.Schedules;
 /// <summary>Parses the duration of "@every 1h30m" and of AWS's "rate(5 minutes)".</summary>
 internal static class IntervalParser
 {
-    private const int MaxDigits = 12;
-    private const int DayMs = 86_400_000;
-
-    private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789.");
-
     /// <summary>Reads numbers with the units w, d, h, m, s and ms, such as 1h30m, 14d or 1.5h.</summary>
     /// <param name="macro">What the duration belongs to, such as "@every".</param>
     /// <param name="durationMs">The duration, if it is right.</param>
@@ -20,26 +14,11 @@ internal static class IntervalParser
     public static ScheduleParse.Refusal? Read(string macro, ReadOnlySpan<char> duration, out long durationMs)
     {
         durationMs = 0;
-        var milliseconds = 0m;
-        for (var rest = duration; !rest.IsEmpty;)
-        {
-            var digits = rest.IndexOfAnyExcept(Digits);
-            var unitMs = digits < 1 ? 0 : UnitMs(rest[digits..]);
-            if (unitMs == 0 || digits > MaxDigits
-                || !decimal.TryParse(rest[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture,
-                    out var number))
-            {
-                return Refuse(macro, duration, ScheduleRefusals.IntervalUnreadable(HowToWrite(macro)));
-            }
-
-            milliseconds += number * unitMs;
-            var unitLetters = unitMs == 1 ? 2 : 1; // Only ms has two letters.
-            rest = rest[(digits + unitLetters)..];
-        }
-
-        return duration.IsEmpty
-            ? Refuse(macro, duration, ScheduleRefusals.IntervalMissing(HowToWrite(macro)))
-            : Check(macro, duration, milliseconds, out durationMs);
+        if (duration.IsEmpty)
+            return Refuse(macro, duration, ScheduleRefusals.IntervalMissing(HowToWrite(macro)));
+        return DurationParser.TryParseInterval(duration, out var milliseconds)
+            ? Check(macro, duration, milliseconds, out durationMs)
+            : Refuse(macro, duration, ScheduleRefusals.IntervalUnreadable(HowToWrite(macro)));
     }
 
     /// <summary>Reads what is between the parentheses of rate(5 minutes). Returns what is wrong, or null.</summary>
@@ -50,7 +29,8 @@ internal static class IntervalParser
         var rate = string.Join(' ', words);
         return words is [var number, "minute" or "minutes" or "hour" or "hours" or "day" or "days"]
             && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-                ? Check(Macro, rate, (decimal)count * UnitMs(words[1]), out durationMs)
+            && DurationParser.TryParseInterval($"{count}{words[1][0]}", out var milliseconds)
+                ? Check(Macro, rate, milliseconds, out durationMs)
                 : Refuse(Macro, rate, ScheduleRefusals.RateUnreadable);
     }
 
@@ -65,18 +45,6 @@ internal static class IntervalParser
         durationMs = (long)milliseconds;
         return null;
     }
-
-    /// <summary>Returns the milliseconds of the unit that the text begins with; 0 if there is none.</summary>
-    private static int UnitMs(ReadOnlySpan<char> text) => text switch
-    {
-        ['w', ..] => 7 * DayMs,
-        ['d', ..] => DayMs,
-        ['h', ..] => 3_600_000,
-        ['m', 's', ..] => 1,
-        ['m', ..] => 60_000,
-        ['s', ..] => 1000,
-        _ => 0,
-    };
 
     private static Wording HowToWrite(string macro) => ScheduleRefusals.IntervalAdvice(macro);
 

@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 

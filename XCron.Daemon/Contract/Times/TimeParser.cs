@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 

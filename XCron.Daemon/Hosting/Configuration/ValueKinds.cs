@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.BackupStores;
-using XCron.Daemon.Contract.Times;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Schedules;
