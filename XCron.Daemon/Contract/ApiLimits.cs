@@ -22,6 +22,9 @@ internal static class ApiLimits
     /// <summary>How many tasks a response of changeTasks names.</summary>
     public const int MaxShownTasks = 20;
 
+    /// <summary>How many errors of a request or a file are explained.</summary>
+    public const int MaxShownErrors = 100;
+
     /// <summary>In one apply.</summary>
     public const int MaxApplyTasks = 2000;
 }

@@ -21,7 +21,7 @@ internal sealed record ApplyResponse : ResponseWithWarnings
     [Description("True for a dry run without the role write. It does not compare the values of headers.")]
     public bool HeadersIgnored { get; init; }
 
-    [Description("Only if the call was refused: everything that is wrong with its items.")]
+    [Description("Only if the call was refused: the first 100 errors of its items.")]
     public IReadOnlyList<ApplyError>? Errors { get; init; }
 }
 

@@ -49,6 +49,9 @@ internal sealed class Wording : IEquatable<Wording>
     /// <summary>A template that has marks, and no values.</summary>
     public static Wording Marked(string english, string chinese) => new(english, chinese, values: []);
 
+    /// <summary>For a text that is costly to make, and may never be shown. It is made once, when written.</summary>
+    public static Wording Deferred(Func<Wording> make) => new("{0}", "{0}", new Lazy<Wording>(make));
+
     /// <summary>A name, or what somebody else wrote.</summary>
     public static Wording Same(string text) => new(text, text);
 
@@ -101,6 +104,7 @@ internal sealed class Wording : IEquatable<Wording>
             written[i] = _values[i] switch
             {
                 Wording part => part.Write(isChinese, isForForm),
+                Lazy<Wording> deferred => deferred.Value.Write(isChinese, isForForm),
                 string text when isForForm => WithoutPathMarks(text),
                 var value => value,
             };

@@ -82,7 +82,7 @@ internal sealed class FieldTable
     public ApiError Unknown(ReadOnlySpan<byte> utf8Name)
     {
         var name = Shorten(utf8Name);
-        var advice = new FieldAdvice(this, this).Of(name, GuessedValue.None) ?? Known;
+        var advice = Wording.Deferred(() => new FieldAdvice(this, this).Of(name, GuessedValue.None) ?? Known);
         var text = GuessRefusals.UnknownField(Prefix + name, GuessRefusals.Then(advice));
         return ApiError.BadRequest(text) with { IsAboutShape = true };
     }

@@ -6,7 +6,8 @@ namespace XCron.Daemon.Contract.Json;
 
 /// <summary>
 /// Reads a refused object again, and names all its unknown fields in one error, each with what to write. The first
-/// reading stops at its first error, so that valid requests pay nothing for this.
+/// reading stops at its first error, so that valid requests pay nothing for this. The advice is computed only if the
+/// error is shown.
 /// </summary>
 internal sealed class WrongFields
 {
@@ -35,7 +36,7 @@ internal sealed class WrongFields
         if (!fields.TryRead(document, table, table.Prefix, depth: 0) || fields._found.Count == 0)
             return first;
         var all = first.IsAboutShape ? fields._found : fields._found.Prepend(first.Text);
-        return first with { Text = Join(all) };
+        return first with { Text = Wording.Deferred(() => Join(all)) };
     }
 
     /// <summary>Makes one text of several refusals. Some of them end with a full stop or a question mark.</summary>
@@ -103,10 +104,13 @@ internal sealed class WrongFields
         var adviser = new FieldAdvice(_root, table);
         var meantObject = content.IsEmpty ? null : adviser.ObjectOf(name);
         var isWrapper = !content.IsEmpty && table == _root && FieldGuesses.IsWrapper(FieldGuesses.Plain(name));
-        var advice = isWrapper ? GuessRefusals.Unwrap
-            : meantObject is not null ? GuessRefusals.DidYouMean(meantObject.Name)
-            : adviser.Of(name, value) ?? (_listed.Add(table) ? table.Known : null);
-        _found.Add(GuessRefusals.UnknownField(prefix + name, advice is null ? null : GuessRefusals.Then(advice)));
+        _found.Add(Wording.Deferred(() =>
+        {
+            var advice = isWrapper ? GuessRefusals.Unwrap
+                : meantObject is not null ? GuessRefusals.DidYouMean(meantObject.Name)
+                : adviser.Of(name, value) ?? (_listed.Add(table) ? table.Known : null);
+            return GuessRefusals.UnknownField(prefix + name, advice is null ? null : GuessRefusals.Then(advice));
+        }));
 
         // Its fields may be wrong too, and would otherwise show only after it has been corrected.
         if (isWrapper || meantObject is not null)
@@ -116,8 +120,8 @@ internal sealed class WrongFields
     private void AddFlatObject(FieldTable table, Field field, string prefix, Wording shown, GuessedValue value)
     {
         var refusal = FieldRefusals.Wrong(prefix + field.Name, shown, field.Expected);
-        _found.Add(new FieldAdvice(_root, table).OfFlatObject(field.Name, value) is { } advice
+        _found.Add(Wording.Deferred(() => new FieldAdvice(_root, table).OfFlatObject(field.Name, value) is { } advice
             ? Wording.Concat(refusal, GuessRefusals.Then(advice))
-            : refusal);
+            : refusal));
     }
 }

@@ -38,6 +38,9 @@ internal static class ApplyRefusals
     public static Wording MoreErrors(object? count) =>
         new("; data.errors has this error and {0} more", "。data.errors 中有这个错误和另外 {0} 个", count);
 
+    public static Wording FirstErrors(object? shown, object? all) =>
+        new("; data.errors has the first {0} of {1} errors", "。共有 {1} 个错误，data.errors 中是前 {0} 个", shown, all);
+
     public static Wording RenamedBack(object? task) => new(
         "{0} had this name before, so it is renamed back. It keeps its id and its days. To get a new task instead, "
         + "delete it first.",

@@ -26,7 +26,9 @@ internal sealed class ApplyReport
                 return null;
             var (item, first) = SortedErrors.First();
             var others = _errors.Count - 1;
-            var more = others == 0 ? null : ApplyRefusals.MoreErrors(others);
+            var more = others == 0 ? null
+                : others < ApiLimits.MaxShownErrors ? ApplyRefusals.MoreErrors(others)
+                : ApplyRefusals.FirstErrors(ApiLimits.MaxShownErrors, _errors.Count);
             return first with
             {
                 Text = ApplyRefusals.NothingChanged(item, first.Text, more),
@@ -78,7 +80,7 @@ internal sealed class ApplyReport
         DryRun = isDryRun,
         Changes = [],
         Unchanged = 0,
-        Errors = [.. SortedErrors.Select(static refused => Describe(refused.Item, refused.Error))],
+        Errors = [.. SortedErrors.Take(ApiLimits.MaxShownErrors).Select(static one => Describe(one.Item, one.Error))],
         Warnings = [.. _warnings.ToArray()],
     };
 

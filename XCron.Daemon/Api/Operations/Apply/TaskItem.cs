@@ -27,7 +27,7 @@ internal static class TaskItem
 
         // Some errors belong to no single field, such as a name that is given twice.
         if (TaskJson.Read(item, ref task) is { } ofWhole)
-            return [.. ErrorsOfFields(item, parent: null).DefaultIfEmpty(ofWhole).Distinct().Take(MaxErrors)];
+            return [.. ErrorsOfFields(item, parent: null).DefaultIfEmpty(ofWhole).Take(MaxErrors)];
 
         // A file stays valid after the end of one of its tasks.
         task.MayHaveEnded = true;
@@ -95,6 +95,7 @@ internal static class TaskItem
     private static List<ApiError> ErrorsOfFields(ReadOnlyMemory<byte> fields, string? parent)
     {
         List<ApiError> errors = [];
+        HashSet<string> wrongNames = [];
         var json = new StrictJson(fields);
         json.OpenDocument();
         while (errors.Count < MaxErrors && json.NextEntryOrNull(out var utf8Name))
@@ -112,7 +113,7 @@ internal static class TaskItem
             var alone = $"{{\"{name}\":{Encoding.UTF8.GetString(value.Span)}}}";
             var document = parent is null ? alone : $"{{\"{parent}\":{alone}}}";
             var task = new TaskDraft();
-            if (TaskJson.Read(Encoding.UTF8.GetBytes(document), ref task) is { } error)
+            if (TaskJson.Read(Encoding.UTF8.GetBytes(document), ref task) is { } error && wrongNames.Add(name))
                 errors.Add(error);
         }
 

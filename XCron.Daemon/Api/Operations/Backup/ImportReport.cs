@@ -10,7 +10,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// <summary>Collects what has happened to the lines of an import, and makes its response and its error.</summary>
 internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
 {
-    private const int MaxErrors = 100;
+    private const int MaxErrors = ApiLimits.MaxShownErrors;
 
     private const int MaxReplaced = 100;
 

@@ -94,6 +94,7 @@ internal sealed class CreateTasksOperation(
     {
         var nowMs = state.NowMs;
         var growth = new GrowthEstimate(state.Tasks);
+        var explained = 0;
         for (var count = 0; json.NextElement(); count++)
         {
             if (count == MaxTasks)
@@ -110,7 +111,11 @@ internal sealed class CreateTasksOperation(
             // the task's JSON. After an invalid task, reading goes on from that copy, which has no error.
             // The batch needs the JSON only if it may have to compare the task with an existing one of the same name.
             var taskJson = !isRead || CreateBatch.NeedsJson(in task, error) ? atStart.SkipValue() : default;
-            batch.Add(in task, isRead ? error : TaskJson.Explain(error!, taskJson), taskJson.Span);
+
+            // Every task has a result, so after many such errors, each names only the first wrong field.
+            if (!isRead && explained++ < ApiLimits.MaxShownErrors)
+                error = TaskJson.Explain(error!, taskJson);
+            batch.Add(in task, error, taskJson.Span);
             if (!isRead)
                 json = atStart;
         }
