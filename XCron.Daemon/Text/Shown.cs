@@ -9,6 +9,7 @@ internal static class Shown
 
     public static string Text(ReadOnlySpan<byte> utf8) => Text(Encoding.UTF8.GetString(utf8));
 
-    public static string Text(string value) =>
-        value.Length <= MaxChars ? $"\"{value}\"" : $"\"{value[..MaxChars]}…\"";
+    public static string Text(string value) => $"\"{Cut(value, MaxChars)}\"";
+
+    public static string Cut(string value, int maxChars) => value.Length <= maxChars ? value : $"{value[..maxChars]}…";
 }

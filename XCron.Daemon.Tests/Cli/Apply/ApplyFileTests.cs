@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Cli.Apply;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Tests.Cli.Apply;
 
@@ -11,6 +12,7 @@ internal sealed class ApplyFileTests
         ["HOST"] = "pay.internal",
         ["ODD"] = "a\"b\\\n${HOST}'''",
         ["EMPTY"] = "",
+        ["LARGE"] = new('x', 100_000),
     };
 
     [Test]
@@ -93,7 +95,7 @@ internal sealed class ApplyFileTests
     [TestCase("name.x = 1", "f:3: task a: name is given twice, first in line 2")]
     [TestCase("[tasks.retry]\n[tasks.retry]", "f:4: task a: tasks.retry is given twice, first in line 3")]
     [TestCase("[tasks]", "f:3: task a: tasks is given twice, first in line 1")]
-    [TestCase("jitter = inf", "f:3: task a: inf cannot be sent as JSON")]
+    [TestCase("jitter = inf", "f:3: task a: inf cannot be used")]
     [TestCase("jitter = ${N}", "f:3: task a: a variable must be in quotes")]
     [TestCase("title =\u00A0'a'", "f:3: task a: has \"\u00A0\" (U+00A0) outside of a string")]
     [TestCase("title = “结算”", "f:3: task a: has \"“\" (U+201C) outside of a string")]
@@ -144,6 +146,34 @@ internal sealed class ApplyFileTests
         ];
 
         Assert.That(texts.Select(ErrorsOf), Has.All.Not.Empty);
+    }
+
+    [TestCase("a = '", "12345678", 1 << 20, "'", "f: is too large; must have at most 8 MiB")]
+    [TestCase("a = [", "1,", 200_000, "]", "f: is too large; must have at most 400000 names, values, signs and")]
+    [TestCase("a = ['''it's # ''', ", "1,", 200_000, "]", "f: is too large; must have at most 400000 names")]
+    [TestCase("a = \"", "\\q", 400_000, "\"", "f: is too large; must have at most 400000 names")]
+    [TestCase("{\"a\": [", "1,", 400_000, "]}", "f: is too large; must have at most 400000 values")]
+    [TestCase("a = '", "${LARGE}", 300, "'", "f:1: with ${LARGE} in a, the variables of the file give too much text")]
+    public void A_file_past_a_limit_gets_one_error(string start, string part, int times, string end, string error) =>
+        Assert.That(ErrorsOf(start + string.Concat(Enumerable.Repeat(part, times)) + end).Single(),
+            Does.StartWith(error));
+
+    [TestCase("", "a = \n", "")]
+    [TestCase("", "a = 1\n", "")]
+    [TestCase("a = '", "${NOPE}", "'")]
+    [TestCase("{", "\"a\": 1,", "}")]
+    public void Reading_stops_after_100_errors(string start, string part, string end) =>
+        Assert.That(ErrorsOf(start + string.Concat(Enumerable.Repeat(part, 500)) + end), Has.Length.EqualTo(100));
+
+    [Test]
+    public void Only_the_first_unknown_fields_are_named_and_all_are_removed()
+    {
+        var file = Read(string.Concat(Enumerable.Range(0, 500).Select(static number => $"key{number} = 1\n")));
+
+        file.KeepOnly(ApplyRequest.Fields);
+
+        Assert.That(file.Errors, Has.Count.EqualTo(100));
+        Assert.That(Encoding.UTF8.GetString(file.ToRequest()), Is.EqualTo("{}"));
     }
 
     [TestCase("Bearer $JOB_KEY", "write ${JOB_KEY}")]

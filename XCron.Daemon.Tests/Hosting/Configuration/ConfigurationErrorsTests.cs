@@ -27,12 +27,12 @@ internal sealed class ConfigurationErrorsTests
     [TestCase("http_port = 0", "1: http_port is 0; " + Port)]
     [TestCase("http_port = 65536", "1: http_port is 65536; " + Port)]
     [TestCase("http_port = 8000.5", "1: http_port is 8000.5; " + Port)]
+    [TestCase("http_port = 1e5", "1: http_port is 100000; " + Port)]
     [TestCase("http_port = true", "1: http_port is true; " + Port)]
     [TestCase("http_port = [8000]", "1: http_port is [8000]; " + Port)]
     [TestCase("request_timeout = 0", "1: request_timeout is 0; must be a number of seconds from 0.1 to 60, or a "
         + "duration such as \"5s\".")]
-    [TestCase("request_timeout = nan", "1: request_timeout is NaN; must be a number of seconds from 0.1 to 60, or a "
-        + "duration such as \"5s\".")]
+    [TestCase("request_timeout = nan", "1: nan cannot be used; must be a number with digits.")]
     [TestCase("raft_dir = \"\"", "1: raft_dir is \"\"; must be text of 1 to 1024 printable characters.")]
     [TestCase("bind = \"10\"",
         "1: bind is \"10\"; must be an IP address, such as \"0.0.0.0\", \"::\" or \"127.0.0.1\".")]
@@ -52,14 +52,13 @@ internal sealed class ConfigurationErrorsTests
     [TestCase("[callback]\nallow = [\"10.0.0.5/8\"]",
         "2: [callback] allow is [\"10.0.0.5/8\"]; \"10.0.0.5/8\" in it must be an IP address or a network such as "
         + "\"10.0.0.0/8\".")]
-    [TestCase("http_port = 1\nhttp_port = 2",
-        "2: The key `http_port` is already defined at (1,1) with `http_port = 1` and cannot be redefined.")]
-    [TestCase("[alerts]\nto \"https://a.test/secret\"", "2: Expecting `=` after a key instead of \"…\".")]
-    [TestCase("api_keys = ['secret', 'other']\napi_keys = []",
-        "2: The key `api_keys` is already defined at (1,1) with `api_keys = ['…']` and cannot be redefined.")]
-    [TestCase("api_keys = mysecretapikey", "1: Unexpected token `…` for a value.")]
-    [TestCase("http_port =\n", "1: Unexpected token end-of-line found while expecting a value.")]
-    [TestCase("log.level = info", "1: Unexpected token `…` for a value.")]
+    [TestCase("http_port = 1\nhttp_port = 2", "2: http_port is given twice, first in line 1.")]
+    [TestCase("[alerts]\nto \"https://a.test/secret\"",
+        "2: is not valid TOML: Expecting `=` after a key instead of \"…\".")]
+    [TestCase("api_keys = ['secret', 'other']\napi_keys = []", "2: api_keys is given twice, first in line 1.")]
+    [TestCase("api_keys = mysecretapikey", "1: is not valid TOML: Unexpected token `…` for a value.")]
+    [TestCase("http_port =\n", "1: is not valid TOML: Unexpected token end-of-line found while expecting a value.")]
+    [TestCase("log.level = info", "1: is not valid TOML: Unexpected token `…` for a value.")]
     public void File_errors_say_line_key_value_and_what_would_be_right(string file, string error)
     {
         using var configuration = new LoadedConfiguration().WithFile(file, "my.toml");
@@ -176,5 +175,28 @@ internal sealed class ConfigurationErrorsTests
             configuration.Error(),
             Is.EqualTo("xcron.toml:2: [peer] shared_secret must be empty, or text of 1 to 256 printable characters, "
                 + "or a list of at most 2 such texts."));
+    }
+
+    [Test]
+    public void Only_the_first_errors_are_shown_and_each_is_short()
+    {
+        var keys = Enumerable.Range(0, 500).Select(static number => $"key{number} = 1\n");
+        using var configuration = new LoadedConfiguration()
+            .WithFile($"http_port = [{string.Join(',', Enumerable.Range(0, 9000))}]\n{string.Concat(keys)}");
+
+        var message = ((ConfigurationOutcome.Refused)configuration.Load()).Message;
+
+        Assert.That(message, Does.Contain("501 errors").And.EndWith("And 481 more.\n").And.Length.LessThan(5000));
+    }
+
+    [Test]
+    public void Variables_cannot_make_a_small_file_huge()
+    {
+        using var configuration = new LoadedConfiguration().WithVariable("LARGE", new string('x', 100_000))
+            .WithFile($"env = '{string.Concat(Enumerable.Repeat("${LARGE}", 300))}'");
+
+        var errors = ((ConfigurationOutcome.Refused)configuration.Load()).Errors;
+
+        Assert.That(errors[0], Does.StartWith("xcron.toml:1: with LARGE, the variables of the file give too much"));
     }
 }

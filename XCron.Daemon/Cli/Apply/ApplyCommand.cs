@@ -85,7 +85,7 @@ internal static class ApplyCommand
         if (Path.GetExtension(path).ToLowerInvariant() is ".yaml" or ".yml")
             throw CommandException.Usage($"{path}: xcron does not read YAML; must be TOML or JSON");
         var file = new ApplyFile(path, await TextFile.ReadAsync(path, cli), cli.Variable);
-        foreach (var warning in file.Warnings)
+        foreach (var warning in file.Warnings.Take(FileProblem.MaxShown))
             cli.Terminal.Warn(warning.In(path));
         if (!file.IsReadable)
             throw Refusal(cli, path, file.Errors);
@@ -134,7 +134,7 @@ internal static class ApplyCommand
 
     private static CommandException Refusal(Invocation cli, string path, List<FileProblem> errors)
     {
-        errors = [.. errors.OrderBy(static error => error.Line)];
+        errors = [.. errors.OrderBy(static error => error.Line).Take(FileProblem.MaxShown)];
         if (cli.IsJson)
         {
             var items = errors.Select(error => (JsonNode)new JsonObject

@@ -12,16 +12,28 @@ namespace XCron.Daemon.Cli.Apply;
 /// <summary>The file of <c>apply</c>: the request that it stands for, and the line of each part.</summary>
 internal sealed partial class ApplyFile
 {
+    /// <summary>Twice the largest request, which leaves room for comments and indentation.</summary>
+    private const int MaxBytes = 8 * 1024 * 1024;
+
+    private const int MaxJsonValues = 400_000;
+
+    /// <summary>For all uses of variables together. No request can have more.</summary>
+    private const int MaxVariableCharacters = 4 * 1024 * 1024;
+
+    /// <summary>Of a name in a message.</summary>
+    private const int MaxShownCharacters = 256;
+
     private static readonly string[] Kinds = ["task", "queue", "calendar"];
 
     private readonly bool _isJson;
     private readonly FileValue.Table _root;
     private readonly Func<string, string?> _environment;
-    private readonly OrderedDictionary<string, string> _fields = [];
     private readonly HashSet<string> _emptyVariables = [];
+    private OrderedDictionary<string, string> _fields = [];
 
     // The item that is being converted to JSON, such as "task pay/settle". Messages name it.
     private string? _item;
+    private long _variableCharacters;
 
     /// <param name="name">The file's name. Its extension tells the format, and otherwise the text does.</param>
     /// <param name="text">The content, see <see cref="TextFile"/>.</param>
@@ -31,10 +43,10 @@ internal sealed partial class ApplyFile
         _environment = environment;
         _isJson = name.EndsWith(".json", StringComparison.OrdinalIgnoreCase) || text.TrimStart() is ['{' or '/', ..];
         List<FileProblem> mistakes = [];
-        _root = _isJson ? JsonFile.Read(text, mistakes) : TomlFile.Read(text, mistakes);
+        _root = Read(text, mistakes);
         if (mistakes.Count > 0)
         {
-            var items = Kinds.SelectMany(kind => ItemsOf(kind).Select((item, index) => (item.Line, Name(kind, index))))
+            var items = Kinds.SelectMany(kind => ItemsOf(kind).Select((item, index) => (item.Line, kind, index)))
                 .OrderBy(static item => item.Line).ToArray();
             Errors.AddRange(mistakes.Select(mistake => mistake with { Item = ItemAt(items, mistake.Line) }));
             return;
@@ -42,7 +54,7 @@ internal sealed partial class ApplyFile
 
         foreach (var (field, value) in _root.Fields)
             _fields[field] = JsonOf(field, value);
-        IsReadable = true;
+        IsReadable = !HasGivenUp;
     }
 
     /// <summary>Whether there is a request. It may have errors, but a node can look for more.</summary>
@@ -51,6 +63,8 @@ internal sealed partial class ApplyFile
     public List<FileProblem> Errors { get; } = [];
 
     public List<FileProblem> Warnings { get; } = [];
+
+    private bool HasGivenUp => Errors.Count >= FileProblem.MaxShown || _variableCharacters > MaxVariableCharacters;
 
     private string PlaceOfTasks => _isJson ? "in an element of \"tasks\"" : "below [[tasks]]";
 
@@ -71,7 +85,7 @@ internal sealed partial class ApplyFile
     /// <summary>Reports and removes unknown fields. A node would stop at the first, and check no item.</summary>
     public void KeepOnly(FieldTable known)
     {
-        foreach (var field in _fields.Keys.Except(known.Names).ToArray())
+        foreach (var field in _fields.Keys.Except(known.Names).Take(FileProblem.MaxShown))
         {
             // A field of a task is at the top if [[tasks]] was forgotten.
             var isOfTask = TaskJson.ItemFields.Names.Contains(field) && !Kinds.Contains(field);
@@ -79,8 +93,9 @@ internal sealed partial class ApplyFile
                 ? $"unknown field \"{field}\"; it belongs to a task, so write it {PlaceOfTasks}"
                 : known.Unknown(Encoding.UTF8.GetBytes(field)).Message;
             Errors.Add(new(_root[field]!.Line, InOwnSyntax(message)));
-            _fields.Remove(field);
         }
+
+        _fields = new(_fields.Where(field => known.Names.Contains(field.Key)));
     }
 
     /// <summary>Reports a missing set. The dry run gets a stand-in, so that the node checks the items too.</summary>
@@ -127,12 +142,18 @@ internal sealed partial class ApplyFile
         return value.Line;
     }
 
-    /// <summary>The last item that begins before the line. Null if several begin in one line.</summary>
-    private static string? ItemAt((int Line, string Name)[] items, int line)
+    private static string Cut(string name) => Shown.Cut(name, MaxShownCharacters);
+
+    private static FileProblem? FindCrontabLine(string text)
     {
-        var index = Array.FindLastIndex(items, item => item.Line <= line);
-        return index < 0 || (index > 0 && items[index - 1].Line == items[index].Line) ? null : items[index].Name;
+        const string Advice = "is a line of a crontab, and xcron runs no commands. Write a [[tasks]] table with a "
+            + "name, the schedule as format, and the URL to call as callback.url";
+        var found = CrontabLine().Match(text);
+        return found.Success ? new(text.AsSpan(0, found.Index).Count('\n') + 1, Advice) : null;
     }
+
+    [GeneratedRegex(@"^[ \t]*(@[a-z]+|[0-9*][-0-9*/,]*([ \t]+[-\w*/,?]+){4})[ \t]+\S", RegexOptions.Multiline)]
+    private static partial Regex CrontabLine();
 
     /// <summary>Matches advice such as: write "callback": {"url": "http://a"}. The value is never an object.</summary>
     [GeneratedRegex(
@@ -147,6 +168,35 @@ internal sealed partial class ApplyFile
         return key == "tasks" ? "write [[tasks]]" : $"write {key} = {advice.Groups["value"]}";
     });
 
+    private FileValue.Table Read(string text, List<FileProblem> mistakes)
+    {
+        if (Encoding.UTF8.GetByteCount(text) > MaxBytes)
+        {
+            mistakes.Add(new(0, $"is too large; must have at most {MaxBytes >> 20} MiB"));
+            return new(0);
+        }
+
+        if (_isJson)
+            return JsonFile.Read(text, mistakes, MaxJsonValues);
+        var root = TomlFile.Read(text, mistakes);
+        if (mistakes.Count > 0 && !text.Contains("[[tasks]]", StringComparison.Ordinal)
+            && FindCrontabLine(text) is { } crontab)
+        {
+            mistakes.Clear();
+            mistakes.Add(crontab);
+        }
+
+        return root;
+    }
+
+    /// <summary>The last item that begins before the line. Null if several begin in one line.</summary>
+    private string? ItemAt((int Line, string Kind, int Index)[] items, int line)
+    {
+        var last = Array.FindLastIndex(items, item => item.Line <= line);
+        var isUnclear = last < 0 || (last > 0 && items[last - 1].Line == items[last].Line);
+        return isUnclear ? null : Name(items[last].Kind, items[last].Index);
+    }
+
     private List<FileValue> ItemsOf(string kind) => (_root[$"{kind}s"] as FileValue.Array)?.Items ?? [];
 
     /// <summary>
@@ -154,12 +204,12 @@ internal sealed partial class ApplyFile
     /// </summary>
     private string Name(string kind, int index) => (ItemsOf(kind)[index] as FileValue.Table)?["name"] switch
     {
-        FileValue.Text { Value.Length: > 0 } name => $"{kind} {Variables.Replace(name.Value, ValueOrAsWritten)}",
+        FileValue.Text { Value.Length: > 0 } name => $"{kind} {Cut(Variables.Replace(Cut(name.Value), AsShown))}",
         _ => $"{kind} #{index + 1}",
     };
 
     /// <summary>Like <see cref="ValueOf"/>, but reports nothing, and leaves what has no value as written.</summary>
-    private string ValueOrAsWritten(string? use) => (use is null ? "${" : _environment(use)) ?? $"${{{use}}}";
+    private string AsShown(string? use) => Cut((use is null ? "${" : _environment(use)) ?? $"${{{use}}}");
 
     /// <summary>
     /// Converts a top-level field. The lists of tasks, queues and calendars are converted item by item, so that each
@@ -204,16 +254,14 @@ internal sealed partial class ApplyFile
     {
         switch (value)
         {
-            case not null when depth > FileValue.MaxDepth:
-                Errors.Add(new(value.Line, $"is nested deeper than {FileValue.MaxDepth}", _item));
-                json.Append("null");
+            case not null when HasGivenUp:
                 break;
             case FileValue.Table table:
                 json.Append('{');
                 foreach (var (index, (name, inner)) in table.Fields.Index())
                 {
                     json.Append(index == 0 ? "" : ",").Append(FileValue.Quote(name)).Append(':');
-                    Write(json, inner, path.Length == 0 ? name : $"{path}.{name}", depth + 1);
+                    Write(json, inner, Cut(path.Length == 0 ? name : $"{path}.{name}"), depth + 1);
                 }
 
                 json.Append('}');
@@ -230,7 +278,8 @@ internal sealed partial class ApplyFile
                 json.Append("{}");
                 break;
             case FileValue.Text text:
-                foreach (var warning in ShellSyntax.WarningsOf(text.Value, _environment))
+                var warnings = ShellSyntax.WarningsOf(text.Value, _environment);
+                foreach (var warning in warnings.Take(FileProblem.MaxShown - Warnings.Count))
                     Warnings.Add(new(text.Line, $"{path} {warning}", _item));
                 var isFieldOfCallback = depth == 2;
                 json.Append(isFieldOfCallback && IsEmbeddedJson(path, text.Value)
@@ -266,7 +315,17 @@ internal sealed partial class ApplyFile
     /// </summary>
     private string ValueOf(string? name, FileValue.Text text, string path)
     {
+        if (HasGivenUp)
+            return "";
         var value = name is null ? null : _environment(name);
+        _variableCharacters += value?.Length ?? 0;
+        if (_variableCharacters > MaxVariableCharacters)
+        {
+            var message = $"with ${{{name}}} in {path}, the variables of the file give too much text; must be at most";
+            Errors.Add(new(text.Line, $"{message} {MaxVariableCharacters >> 20} MiB together", _item));
+            return "";
+        }
+
         if (name is null)
             Errors.Add(new(text.Line, $"{path} has a ${{ that is no ${{NAME}}; write $${{ for a plain ${{", _item));
         else if (value is null)

@@ -11,7 +11,7 @@ internal static partial class ShellSyntax
     public static IEnumerable<string> WarningsOf(string text, Func<string, string?> environment)
     {
         const string AsTyped = "which is sent as typed";
-        foreach (var use in Variable().Matches(text).DistinctBy(static use => use.Value))
+        foreach (var use in Matches(Variable(), text).DistinctBy(static use => use.Value))
         {
             // Not every $word is a variable: OData has $filter, GraphQL has $id, and a password can have a $ anywhere.
             // It clearly is one if the environment has it, or if it is in capitals and does not stand inside a word.
@@ -23,13 +23,20 @@ internal static partial class ShellSyntax
                 yield return $"has a $name, {AsTyped}; for a variable of the environment, write ${{name}}";
         }
 
-        foreach (var isDate in Command().Matches(text).Select(static use => use.Groups["date"].Success).Distinct())
+        foreach (var isDate in Matches(Command(), text).Select(static use => use.Groups["date"].Success).Distinct())
         {
             yield return isDate
                 ? $"has a command such as $(date), {AsTyped}; let the receiver take the date from the header "
                     + "X-Xcron-Scheduled-Time"
                 : $"has a command such as $(...), {AsTyped}; put its output into a variable, and write ${{NAME}}";
         }
+    }
+
+    /// <summary>Regex.Matches would keep them all, and a large text can have millions.</summary>
+    private static IEnumerable<Match> Matches(Regex pattern, string text)
+    {
+        for (var match = pattern.Match(text); match.Success; match = match.NextMatch())
+            yield return match;
     }
 
     /// <summary>As sh, PowerShell and cmd write it. %E4%BD is part of a URL.</summary>

@@ -11,6 +11,15 @@ internal abstract class FileValue
 
     private FileValue(int line) => Line = line;
 
+    /// <summary>How the [header] or [[header]] of a TOML table has its name.</summary>
+    internal enum Header
+    {
+        /// <summary>The table is inline, or comes from a dotted name.</summary>
+        None,
+        Bare,
+        Quoted,
+    }
+
     public int Line { get; }
 
     /// <summary>Writes a string in quotes, with escapes that JSON and TOML share.</summary>
@@ -33,6 +42,8 @@ internal abstract class FileValue
     internal sealed class Table(int line) : FileValue(line)
     {
         public OrderedDictionary<string, FileValue> Fields { get; } = [];
+
+        public Header Heading { get; set; }
 
         public FileValue? this[string name] => Fields.GetValueOrDefault(name);
     }

@@ -17,21 +17,25 @@ internal sealed class JsonFile
 
     private readonly byte[] _utf8;
     private readonly List<FileProblem> _errors;
+    private readonly int _maxValues;
 
     // Invariant: _line is the line of the byte at _counted.
     private int _line = 1;
     private int _counted;
 
-    private JsonFile(string text, List<FileProblem> errors)
+    private int _values;
+
+    private JsonFile(string text, List<FileProblem> errors, int maxValues)
     {
+        _maxValues = maxValues;
         _utf8 = Encoding.UTF8.GetBytes(text);
         _errors = errors;
     }
 
     /// <summary>After an error, the result has what came before it.</summary>
-    public static FileValue.Table Read(string text, List<FileProblem> errors)
+    public static FileValue.Table Read(string text, List<FileProblem> errors, int maxValues = int.MaxValue)
     {
-        var file = new JsonFile(text, errors);
+        var file = new JsonFile(text, errors, maxValues);
         var json = new Utf8JsonReader(file._utf8, Options);
         var root = new FileValue.Table(0);
         try
@@ -45,8 +49,11 @@ internal sealed class JsonFile
 
             file.Fill(root, ref json);
 
-            // This throws if anything but comments and white space follows the object.
-            json.Read();
+            // Read throws if anything but comments and white space follows the object.
+            if (file._values > maxValues)
+                errors.Add(new(0, $"is too large; must have at most {maxValues} values"));
+            else
+                json.Read();
         }
         catch (JsonException wrong)
         {
@@ -88,8 +95,10 @@ internal sealed class JsonFile
 
     private void Fill(FileValue parent, ref Utf8JsonReader json)
     {
-        while (json.Read() && json.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
+        while (_values <= _maxValues && json.Read()
+            && json.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
         {
+            _values++;
             var line = LineOf(ref json);
             var name = parent is FileValue.Table ? json.GetString()! : null;
             if (name is not null)
@@ -103,7 +112,7 @@ internal sealed class JsonFile
             };
             if (parent is not FileValue.Table table)
                 ((FileValue.Array)parent).Items.Add(value);
-            else if (!table.Fields.TryAdd(name!, value))
+            else if (!table.Fields.TryAdd(name!, value) && _errors.Count < FileProblem.MaxShown)
                 _errors.Add(new(line, $"{name} is given twice, first in line {table[name!]!.Line}"));
             if (value is FileValue.Table or FileValue.Array)
                 Fill(value, ref json);

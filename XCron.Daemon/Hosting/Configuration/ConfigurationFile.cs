@@ -52,8 +52,14 @@ internal sealed record ConfigurationFile(string? Name, string Text = "", string?
                     CultureInfo.InvariantCulture, $"{name}: is {stream.Length} bytes; must be at most {MaxBytes}."));
             }
 
+            // A pipe or a device does not tell its length.
             using var reader = new StreamReader(stream, Utf8);
-            return new(name, reader.ReadToEnd()) { IsPipe = !stream.CanSeek };
+            var text = new StringBuilder();
+            while (text.Length <= MaxBytes && reader.Read() is >= 0 and var character)
+                text.Append((char)character);
+            return text.Length > MaxBytes
+                ? Wrong($"{name}: is too large; must be at most {MaxBytes} bytes.")
+                : new(name, text.ToString()) { IsPipe = !stream.CanSeek };
         }
         catch (IOException missing) when (missing is FileNotFoundException or DirectoryNotFoundException
             && !File.Exists(path))

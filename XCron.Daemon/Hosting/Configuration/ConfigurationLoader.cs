@@ -3,6 +3,7 @@ using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Platform;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Hosting.Configuration;
 
@@ -252,10 +253,19 @@ internal abstract record ConfigurationOutcome
         /// <summary>The exit code for a wrong configuration.</summary>
         public const int ExitCode = 2;
 
+        public const int MaxShown = 20;
+
+        private const int MaxShownCharacters = 2000;
+
+        /// <summary>The first errors, and how many more there are.</summary>
+        public IEnumerable<string> FirstErrors => Errors.Take(MaxShown)
+            .Select(static error => Shown.Cut(error, MaxShownCharacters))
+            .Concat(Errors.Count > MaxShown ? [$"And {Errors.Count - MaxShown} more."] : []);
+
         /// <summary>The message for standard error.</summary>
         public string Message =>
             $"xcron cannot start, {Errors.Count} {(Errors.Count == 1 ? "error" : "errors")} in its configuration:\n"
-            + string.Concat(Errors.Select(error => $"  {error}\n"));
+            + string.Concat(FirstErrors.Select(error => $"  {error}\n"));
     }
 }
 

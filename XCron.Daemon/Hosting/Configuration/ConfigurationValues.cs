@@ -30,7 +30,7 @@ internal sealed class ConfigurationValues
 
         if (Settings.Find(setting.Path) is not { } key)
         {
-            var hint = HintForUnknown(setting);
+            var hint = _errors.Count < ConfigurationOutcome.Refused.MaxShown ? HintForUnknown(setting) : ".";
             _errors.Add($"{setting.Where}: {setting.Label} is not a setting{hint}");
             return;
         }

@@ -42,8 +42,11 @@ internal sealed class CredentialsRules
             if (all.Exists(other => other.NamePrefix == entry.NamePrefix && other.Serves(entry.Origin)))
                 rules.Refuse("origin", "and name_prefix are those of an earlier entry; one of them must differ");
             all.Add(entry);
-            if (all.Count == MaxEntries + 1)
+            if (all.Count > MaxEntries)
+            {
                 errors.Add($"{where}: there must be at most {MaxEntries} of [[{Table}]].");
+                break;
+            }
         }
 
         return all;

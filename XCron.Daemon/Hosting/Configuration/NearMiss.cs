@@ -23,7 +23,8 @@ internal static class NearMiss
         where T : class
     {
         var limit = Math.Max(1, written.Length / 4);
-        var nearest = candidates.MinBy(candidate => NearestName.Distance(written, name(candidate)));
+        var nearest = candidates.Where(candidate => Math.Abs(name(candidate).Length - written.Length) <= limit)
+            .MinBy(candidate => NearestName.Distance(written, name(candidate)));
         return nearest is not null && NearestName.Distance(written, name(nearest)) <= limit ? nearest : null;
     }
 

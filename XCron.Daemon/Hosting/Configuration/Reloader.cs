@@ -49,8 +49,8 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
         }
 
         var outcome = ConfigurationLoader.LoadAgain(Current, _seen.Main);
-        var errors = outcome is ConfigurationOutcome.Refused refused
-            ? refused.Errors
+        List<string> errors = outcome is ConfigurationOutcome.Refused refused
+            ? [.. refused.FirstErrors]
             : [.. ErrorsOfEmptiedSettings((ConfigurationOutcome.Run)outcome)];
         var refusal = errors.Count == 0 ? null : string.Join(' ', errors);
         if (refusal is null)
