@@ -22,6 +22,7 @@ internal abstract class Fuzzer
         ["restore"] = static () => new RestoreFuzzer(),
         ["responses"] = static () => new ResponseFuzzer(),
         ["settings"] = static () => new SettingsFuzzer(),
+        ["tasks"] = static () => new TasksFileFuzzer(),
     };
 
     /// <summary>Outcomes that show that the inputs get past the first check.</summary>
