@@ -75,7 +75,8 @@ internal static partial class DurationParser
             var name = text.IndexOfAny(NumberSigns) is >= 0 and var next ? text[..next] : text;
             text = text[name.Length..];
 
-            while (unit < units && !name.SequenceEqual(Units[unit].Name))
+            // Comparing the first letter is faster, and mostly decides.
+            while (unit < units && !(name.StartsWith(Units[unit].Name[0]) && name.SequenceEqual(Units[unit].Name)))
                 unit++;
             if (unit == units || !TryParseCount(number, out var count))
                 return false;
