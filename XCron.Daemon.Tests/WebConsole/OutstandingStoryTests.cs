@@ -119,7 +119,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         Receiver.Answer = static _ => HttpStatusCode.OK;
         await Server.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
         await Tab.ClickAsync("Retry all");
-        await Tab.SeesAsync("Left out: 1.");
+        await Tab.SeesAsync("Left out, because their work may be done: 1 run.");
         await Server.PostAsync("/xcron/dismissRun", $$"""{"name":"settle","scheduled_time":{{times[1]}} }""");
         await Tab.Page.RunAndWaitForRequestAsync(() => Tab.ConfirmAsync("Retry 19 runs?"), "**/xcron/changeTasks");
         await Server.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");

@@ -114,7 +114,8 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         await Tab.GoToAsync("/tasks/job/0");
         await Tab.Page.Locator("main .menu summary").ClickAsync();
         await TwiceAsync("Run now", "Started job/0");
-        await TwiceAsync("Retry", "attempt 2");
+        await TwiceAsync("Retry", "Started job/0");
+        await Receiver.WaitForAsync(5);
         await TwiceAsync("Dismiss", "Dismissed 1");
         await TwiceAsync("Pause", "Paused job/0", asks: false);
         await TwiceAsync("Resume", "Resumed job/0", asks: false);

@@ -148,6 +148,7 @@ internal sealed class CallbackSenderTests
     [TestCase("text/plain;charset=\"gb2312\"", "gbk", "未知", Description = "these bytes are valid UTF-8 too")]
     [TestCase("text/plain; charset=Shift_JIS", "shift_jis", "在庫なし")]
     [TestCase("text/plain; charset=ISO-8859-1", "latin1", "café")]
+    [TestCase("text/plain; charset=ISO-8859-1", "utf-8", "库存不足")]
     [TestCase("text/plain; charset=utf-16", "utf-16le", "库存 0")]
     [TestCase("text/plain; charset=nonsense", "utf-8", "库存不足")]
     [TestCase("text/xml; charset=GB18030", "gb18030", "<a>库存😀</a>")]

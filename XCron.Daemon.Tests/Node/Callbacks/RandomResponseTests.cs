@@ -8,7 +8,7 @@ internal sealed class RandomResponseTests
     private static readonly (string Charset, string Letters)[] Alphabets =
     [
         ("utf-8", "aZ0é库存€"), ("utf-16", "aZ0é库上"), ("utf-16BE", "aZ0é库上"), ("gbk", "aZ0库存未知"), ("big5", "aZ0庫存許"),
-        ("shift_jis", "aZ0在庫なソ"), ("iso-8859-1", "aZ0éÃ©"), ("windows-1252", "aZ0é€"),
+        ("shift_jis", "aZ0在庫なソ"), ("iso-8859-1", "aZ0éü"), ("windows-1252", "aZ0é€"),
     ];
 
     private static readonly string[] OtherLines =

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Net;
+using System.Text;
 using System.Text.RegularExpressions;
+using System.Text.Unicode;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Node.Callbacks;
@@ -118,6 +120,10 @@ internal sealed partial record ResponseBody
         var named = Charset().Match(ContentType) is { Success: true } charset
             ? TextEncodings.Find(charset.Groups[1].Value)
             : null;
+
+        // Many servers declare ISO-8859-1 by default and send UTF-8. A success would miss its expect, and be retried.
+        if (named?.CodePage == Encoding.Latin1.CodePage && Utf8.IsValid(bytes))
+            named = null;
         var encoding = TextEncodings.OfMark(bytes) ?? named ?? TextEncodings.Utf8;
         return TextEncodings.DecodeLossy(encoding, bytes).TrimStart('\uFEFF');
     }
