@@ -9,7 +9,6 @@ using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Plans;
 
