@@ -1,46 +1,86 @@
-using System.Text.RegularExpressions;
+using System.Globalization;
 
 namespace XCron.Daemon.Cli.Calendars;
 
 /// <summary>
-/// What a publisher calls a day. If a day has several labels, the kind that is later in this list wins.
+/// Finds the columns that sort the days of a file into kinds, such as "optional" or a region. It knows no such words,
+/// and looks only at how the values are spread over the days.
 /// </summary>
-internal enum DayKind
+internal sealed class DayKinds(List<DayRow> rows)
 {
-    Unknown,
+    /// <summary>Beside the names, a column with so few values is a kind, even in a short file.</summary>
+    private const int FewValues = 4;
 
-    /// <summary>Only some employers close, such as the government.</summary>
-    Sector,
-    Regional,
+    // A name repeats within one holiday, and again about a year later. A kind also repeats in between.
+    private const int MaxHolidayDays = 45;
+    private const int MinDaysToNextYear = 300;
 
-    /// <summary>"Common local holiday" stands for one region as well as for all of them.</summary>
-    CommonRegional,
-    Public,
-    Optional,
-    Observance,
-    Working,
-}
+    // The rows that may be days off, with a repeated event only once.
+    private readonly DayRow[] _rows =
+        [.. rows.Where(static row => row.Mark is null or DayMeaning.Off).DistinctBy(static row => row.Cells)];
 
-/// <summary>Reads the labels of holiday feeds, such as "Local Observance".</summary>
-internal static partial class DayKinds
-{
-    private const string Regional = "(local|state|regional|provincial|district|municipal|cantonal|autonomous"
-        + "|(federal )?territor(y|ial))( [a-z]+){0,2} holidays?";
+    public DayColumn[] FindIn(DayColumn[] columns)
+    {
+        var mostValues = columns.Select(CountValues).DefaultIfEmpty().Max();
+        return Array.FindAll(columns, column => IsKind(column, mostValues));
+    }
 
-    public static DayKind Of(IEnumerable<string> labels) => labels.Select(Of).DefaultIfEmpty().Max();
+    /// <summary>Whether the column has only a part of the date, the number of days, or the weekday in any language.</summary>
+    public bool RepeatsDate(DayColumn column)
+    {
+        var values = CountValues(column);
+        return IsNumber(static days => days.First.Day) || IsNumber(static days => days.First.Month)
+            || IsNumber(static days => days.First.Year) || IsNumber(static days => days.Count)
+            || StandsFor(static days => (int)days.First.DayOfWeek) || StandsFor(static days => days.First.Month);
 
-    public static DayKind Of(string label) => Label().Match(label.Trim(' ', '.')) is { Success: true } known
-        ? Array.Find(Enum.GetValues<DayKind>(), kind => known.Groups[kind.ToString()].Success)
-        : DayKind.Unknown;
+        bool IsNumber(Func<DaySpan, int> partOf) => rows.TrueForAll(row =>
+            int.TryParse(row[column], CultureInfo.InvariantCulture, out var number) && number == partOf(row.Days))
+            && (values > 1 || column.Name.ToUpperInvariant() is "DAY" or "日" || rows[0][column] != "1");
 
-    /// <summary>Each group has the name of a kind.</summary>
-    [GeneratedRegex(
-        "^((?<Observance>(.* )?observances?|season|节气|纪念日|clock change.*|sporting event|not a public holiday)"
-        + $"|(?<CommonRegional>common {Regional})|(?<Regional>{Regional})"
-        + "|(?<Public>(public|bank|national|federal) holiday)|(?<Optional>(optional|restricted) holiday)"
-        + "|(?<Sector>(bank/)?(public|private) sector( holiday)?|holiday for public servants"
-        + "|(government|federal employees|school|de facto|bank / working) holidays?)"
-        + "|(?<Working>working day on (a )?weekend))$",
-        WrittenDates.AnyCase)]
-    private static partial Regex Label();
+        // A few kinds can fall on different weekdays or into different months by chance.
+        bool StandsFor(Func<DaySpan, int> partOf) => column.Role == ColumnRole.Words
+            && values > FewValues && values < _rows.Length && Recurs(column)
+            && _rows.DistinctBy(row => partOf(row.Days)).Count() == values
+            && _rows.DistinctBy(row => (partOf(row.Days), ValueOf(row, column))).Count() == values;
+    }
+
+    /// <summary>People type one value in several ways, such as "Mon" and "MON.". A mark is no value.</summary>
+    private static string ValueOf(DayRow row, DayColumn column) =>
+        DayMarks.Only(row[column]) is null ? row[column].TrimEnd('.').ToUpperInvariant() : "";
+
+    private bool IsKind(DayColumn column, int mostValues)
+    {
+        // A flag or a number under an unknown header may say anything, even if all rows have the same.
+        string[] filled = [.. _rows.Select(row => ValueOf(row, column)).Where(static value => value != "")];
+        if (column.Role is ColumnRole.Words or ColumnRole.Kind && filled.Length > 0
+            && filled.All(static value => DayColumn.FlagOf(value) is not null || value.All(char.IsAsciiDigit)))
+            return true;
+        var values = CountValues(column);
+        if (values < 2)
+            return false;
+        if (column.Role is ColumnRole.Kind or ColumnRole.Region)
+            return true;
+        var hasNames = column.Role == ColumnRole.Title || values == mostValues;
+        return hasNames ? values <= FewValues && Recurs(column) : values <= FewValues || Recurs(column);
+    }
+
+    private int CountValues(DayColumn column) => _rows.DistinctBy(row => ValueOf(row, column)).Count();
+
+    /// <summary>
+    /// Whether more than a third of the rows have a value that comes back in another season. A few names do so too,
+    /// such as "Substitute day".
+    /// </summary>
+    private bool Recurs(DayColumn column)
+    {
+        var values = _rows.GroupBy(row => ValueOf(row, column), static row => row.Days.First.DayNumber);
+        return values.Where(static days => days.Key != "" && HasTwoSeasons([.. days.Order()])).Sum(Enumerable.Count) * 3
+            > _rows.Length;
+
+        static bool HasTwoSeasons(int[] days) => days.Any(day =>
+        {
+            var index = Array.BinarySearch(days, day + MaxHolidayDays);
+            var next = index < 0 ? ~index : index;
+            return next < days.Length && days[next] <= day + MinDaysToNextYear;
+        });
+    }
 }

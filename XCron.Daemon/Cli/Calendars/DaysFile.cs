@@ -1,6 +1,4 @@
-using System.Text;
 using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Calendars;
@@ -14,37 +12,33 @@ internal enum DaysFormat
 }
 
 /// <summary>
-/// The days of a file for a calendar. Every line is understood, or is refused by its number. The console reads plain
-/// lists and holiday-cn, in calendar-files.js.
+/// The days of a file for a calendar. The constructor reads the form of the file into <see cref="Groups"/>. A person
+/// then decides what the groups mean, and <see cref="Settle"/> turns them into <see cref="Days"/>. The console reads
+/// plain lists and holiday-cn, in calendar-files.js.
 /// </summary>
 internal sealed class DaysFile
 {
-    private const int MaxErrors = 50;
+    // A feed of ten years has about 200 KB, and a table of every day since 1990 has 13,000 rows.
+    public const int MaxBytes = 2 << 20;
+    public const int MaxLines = 100_000;
+    public const int MaxDays = 100_000;
+
+    /// <summary>A rule is tried on each day from its start. This is enough for 100 rules that began in 1900.</summary>
+    public const int MaxRuleDays = 5_000_000;
+
+    private const int MaxProblems = 50;
 
     /// <summary>The line number of a problem that has no line of its own.</summary>
     private const int WholeFile = 0;
 
-    /// <summary>A file that spans at least this many days gets a warning if most of them are off.</summary>
-    private const int MinDaysForWarning = 60;
-
-    /// <summary>
-    /// A list of trading days can be mistaken for a list of days off. If at least this many unmarked dates
-    /// <see cref="LookLikeWorkingDays"/>, the file gets a warning. They can still be a closure.
-    /// </summary>
-    private const int MinWeekdaysForWarning = 11;
-
-    /// <summary>From this many on, the file is refused.</summary>
-    private const int MinWeekdaysForRefusal = 20;
-
-    /// <summary>
-    /// Each stretch of this many unmarked dates is also tested by itself, as the rest of the file can be holidays.
-    /// </summary>
+    // So many unmarked dates can show that they are no holidays. A long file is tested quarter by quarter.
+    private const int MinDatesForPattern = 20;
     private const int WeekdaysOfQuarter = 60;
+    private const int MaxDaysOffInRow = 27;
 
     private readonly DateOnly? _firstWanted;
-
-    // Single dates that are days off only because nothing says otherwise.
-    private readonly SortedSet<DateOnly> _unmarked = [];
+    private int _dayCount;
+    private int _ruleDayCount;
 
     /// <param name="text">The content, see <see cref="TextFile"/>.</param>
     /// <param name="firstWanted">Earlier dates are left out.</param>
@@ -53,44 +47,53 @@ internal sealed class DaysFile
     {
         _firstWanted = firstWanted;
         LastWanted = lastWanted;
-        Format = text.TrimStart().StartsWith('{') ? DaysFormat.HolidayCn
+        Format = text.AsSpan().TrimStart().StartsWith('{') ? DaysFormat.HolidayCn
             : IcsComponent.Begins(text) ? DaysFormat.Ics
             : DaysFormat.ListOrTable;
-        if (Format == DaysFormat.HolidayCn)
-            ReadYear(text);
-        else if (Format == DaysFormat.Ics)
-            IcsFile.Read(text, this);
+        if (text.AsSpan().TrimEnd().Count('\n') >= MaxLines)
+            Refuse(WholeFile, $"has too many lines; must have at most {MaxLines}");
         else
-            ReadLines(WrittenDates.Plain(text).Split('\n'));
-        Listed = Days.Count > 0 ? new(Days.Keys.Min(), Days.Keys.Max()) : null;
-        if (Errors.Count == 0 && Format != DaysFormat.HolidayCn)
-            CheckWhole();
+            NeedsConfirmation = Read(text);
+        if (Errors.Count == 0 && Rows.Count == 0 && Format != DaysFormat.HolidayCn)
+        {
+            Refuse(
+                WholeFile,
+                "has no dates of days off or working days; must be a list of dates such as 2026-10-01, a table, "
+                + "ICS, or a file of holiday-cn");
+        }
 
-        // Only the whole file shows what its dates mean, so it is cut last.
-        foreach (var date in Days.Keys.Where(date => !Wants(new(date))).ToArray())
-            Days.Remove(date);
-        if (Days.Count == 0 && Listed is { } all)
-            Warn(WholeFile, $"has dates from {all.First:O} to {all.Last:O}, but none within --from and --through");
+        Groups = Errors.Count == 0 ? DayGroup.Of(Rows, Columns) : [];
+        NeedsConfirmation |= Groups.Any(static group => group.Kinds.Length > 0);
     }
 
     public DaysFormat Format { get; }
 
     public DateOnly? LastWanted { get; }
 
-    /// <summary>Whether each date is a day off.</summary>
+    /// <summary>Whether a person must confirm what the groups become.</summary>
+    public bool NeedsConfirmation { get; }
+
+    public DayColumn[] Columns { get; set; } = [];
+
+    /// <summary>Wanted or not, because only the whole file shows what its columns and dates mean.</summary>
+    public List<DayRow> Rows { get; } = [];
+
+    public DayGroup[] Groups { get; }
+
+    /// <summary>Whether each wanted date is a day off.</summary>
     public Dictionary<DateOnly, bool> Days { get; } = [];
 
     /// <summary>Whether the file also has ordinary weekdays and weekends, which a calendar need not list.</summary>
     public bool HasUsualDays { get; set; }
 
     /// <summary>From the first date to the last, wanted or not. Null if there are none.</summary>
-    public DaySpan? Listed { get; }
+    public DaySpan? Listed { get; private set; }
 
     /// <summary>The days of a table that has every day, or every working day. Null for other files.</summary>
     public DaySpan? Covered { get; set; }
 
     /// <summary>The end of such a table, or of a published year of holiday-cn. Other files state no end.</summary>
-    public DateOnly? Through { get => field ?? Covered?.Last; private set; }
+    public DateOnly? Through { get => field ?? Covered?.Last; set; }
 
     public List<FileProblem> Errors { get; } = [];
 
@@ -98,157 +101,156 @@ internal sealed class DaysFile
 
     public bool Wants(DaySpan days) => !(days.Last < _firstWanted || days.First > LastWanted);
 
-    /// <summary>Returns false if the days are refused. Days without a mark are off.</summary>
-    public bool Add(int line, DaySpan days, DayMark mark)
+    public IEnumerable<DateOnly> WantedDates(DayRow row) => row.Days.Dates.Where(date => Wants(new(date)));
+
+    /// <summary>Returns false if the row is refused.</summary>
+    public bool Add(DayRow row)
     {
+        var days = row.Days;
+        if (days.Count > DaySpan.MaxDays && !Wants(days))
+            return true;
         if (days.Count is < 1 or > DaySpan.MaxDays)
-        {
-            if (days.Count > 0 && !Wants(days))
-                return true;
-            Refuse(line, $"{days.First:O} to {days.Last:O} is no range of 1 to {DaySpan.MaxDays} days");
-            return false;
-        }
-
-        var isOff = mark != DayMark.Working;
-        if (mark == DayMark.None && days.Count == 1)
-            _unmarked.Add(days.First);
-        foreach (var date in days.Dates)
-        {
-            Days.TryAdd(date, isOff);
-            if (Wants(new(date)) && WhyRefused(date, isOff) is { } why)
-            {
-                Refuse(line, why);
-                return false;
-            }
-        }
-
+            return Refuse(row.Line, $"{days.First:O} to {days.Last:O} is no range of 1 to {DaySpan.MaxDays} days");
+        _dayCount += days.Count;
+        if (_dayCount > MaxDays)
+            return RefuseOnce($"has too many days; must have at most {MaxDays}");
+        Rows.Add(row);
         return true;
     }
 
-    public void Refuse(int line, string message)
+    /// <summary>Returns false once the rules of the file have been tried on too many days.</summary>
+    public bool CountRuleDays(int days)
     {
-        if (Errors.Count < MaxErrors)
-            Errors.Add(new(line, message));
-        else if (Errors.Count == MaxErrors)
-            Errors.Add(new(WholeFile, $"has more than {MaxErrors} errors"));
+        _ruleDayCount += days;
+        return _ruleDayCount <= MaxRuleDays
+            || RefuseOnce($"has too many rules; together they must span at most {MaxRuleDays} days");
     }
 
-    public void Warn(int line, string message) => Warnings.Add(new(line, message));
-
-    public void WarnOfFile(IEnumerable<string> messages) =>
-        Warnings.AddRange(messages.Select(static message => new FileProblem(WholeFile, message)));
-
-    /// <summary>Whether the first day is wanted, and is a day off.</summary>
-    public bool IsWantedDayOff(DaySpan days) => Wants(days) && Days.GetValueOrDefault(days.First);
-
-    /// <summary>Reads a yearly file of holiday-cn as the API would. Returns the error, or null.</summary>
-    private static string? RefusalOf(string year, CalendarJson read) =>
-        read.Read(Encoding.UTF8.GetBytes($$"""{"name": "file", "holiday_cn": [{{year}}]}"""))?.Message;
-
-    /// <summary>
-    /// The API's error names no line. So this reads each day as a yearly file of its own, and returns the line of the
-    /// first day that is refused. If the year itself is wrong, or no single day is, it returns <see cref="WholeFile"/>.
-    /// </summary>
-    private static int LineOfRefusal(string text)
+    /// <returns>Always false.</returns>
+    public bool Refuse(int line, string message)
     {
-        var root = JsonFile.Read(text, []);
-        var year = JsonOf(root["year"]);
-        var isYearValid = RefusalOf($$"""{"year": {{year}}, "days": []}""", new()) is null;
-        if (!isYearValid || root["days"] is not FileValue.Array days)
-            return WholeFile;
-        return days.Items.Find(day => RefusalOf(Alone(day), new()) is not null)?.Line ?? WholeFile;
+        Note(Errors, new(line, message), "errors");
+        return false;
+    }
 
-        string Alone(FileValue day)
+    public void Warn(int line, string message) => Note(Warnings, new(line, message), "warnings");
+
+    /// <summary>Fills <see cref="Days"/> by what each group means now. This can add errors.</summary>
+    public void Settle()
+    {
+        (DayRow Row, DayMeaning Meaning)[] rows =
+        [
+            .. from one in Groups where one.Meaning != DayMeaning.Skip
+            from row in one.Rows orderby row.Line select (row, one.Meaning),
+        ];
+        if (rows.Length == 0)
+            return;
+        Listed = new(rows.Min(static one => one.Row.Days.First), rows.Max(static one => one.Row.Days.Last));
+        foreach (var (row, meaning) in rows.Where(static one => one.Meaning != DayMeaning.Undecided))
         {
-            var date = JsonOf((day as FileValue.Table)?["date"]);
-            var isOff = (day as FileValue.Table)?["isOffDay"];
-            return $$"""{"year": {{year}}, "days": [{"date": {{date}}, "isOffDay": {{JsonOf(isOff)}} }]}""";
+            var isOff = meaning == DayMeaning.Off;
+            if (WantedDates(row).Select(date => AddDay(date, isOff)).FirstOrDefault(why => why is not null) is { } why)
+                Refuse(row.Line, why);
         }
 
-        static string JsonOf(FileValue? value) =>
-            value is FileValue.Text text ? FileValue.Quote(text.Value) : (value as FileValue.Literal)?.Json ?? "null";
+        if (Errors.Count == 0)
+            CheckYears();
+        if (Errors.Count == 0)
+            CheckUnmarkedDates();
+        if (Listed is { } all && !rows.Any(one => Wants(one.Row.Days)))
+            Warn(WholeFile, $"has dates from {all.First:O} to {all.Last:O}, but none within --from and --through");
+    }
+
+    private static void Note(List<FileProblem> problems, FileProblem problem, string noun)
+    {
+        if (problems.Count < MaxProblems)
+            problems.Add(problem);
+        else if (problems.Count == MaxProblems)
+            problems.Add(new(WholeFile, $"has more than {MaxProblems} {noun}"));
     }
 
     /// <summary>
-    /// Whether sorted dates look like working days: they are most days from the first to the last, but one day of the
-    /// week has at most a twentieth of them.
+    /// Whether sorted dates are most days from the first to the last, but one weekday has at most a twentieth of them.
     /// </summary>
     private static bool LookLikeWorkingDays(DateOnly[] dates) =>
-        dates.Length * 2 > new DaySpan(dates[0], dates[^1]).Count
+        dates.Length >= MinDatesForPattern && dates.Length * 2 > new DaySpan(dates[0], dates[^1]).Count
         && Enum.GetValues<DayOfWeek>().Any(day => dates.Count(date => date.DayOfWeek == day) * 20 <= dates.Length);
 
-    /// <summary>Returns the error of a date that is already in <see cref="Days"/>, or null.</summary>
-    private string? WhyRefused(DateOnly date, bool isOff)
+    private bool RefuseOnce(string message) =>
+        !Errors.Contains(new(WholeFile, message)) && Refuse(WholeFile, message);
+
+    /// <summary>Returns whether the file needs a confirmation.</summary>
+    private bool Read(string text)
+    {
+        if (Format == DaysFormat.HolidayCn)
+        {
+            YearFile.Read(text, this);
+            return false;
+        }
+
+        if (Format == DaysFormat.Ics)
+        {
+            IcsFile.Read(text, this);
+            return true;
+        }
+
+        var lines = WrittenDates.Plain(text).Split('\n');
+        if (DayTable.TryRead(lines, this))
+            return true;
+        lines = Array.ConvertAll(lines, new DateOrder(lines.Select(static line => line.Split('#')[0])).Rewrite);
+        if (DayTable.TryReadWithoutHeader(lines, this))
+            return true;
+
+        // Words in a list are names, but not always. A weekend is free anyway, so its words may say "working day".
+        // A number beside a single date may stand for more days. Words beside the first of two dates may join them.
+        DayList.Read(lines, this);
+        return Rows.Exists(static row => row is { Cells: [not "" and var words] }
+            && (row is { Mark: null, Days.IsWeekend: true } || (row.Days.Count == 1 && words.Any(char.IsDigit))))
+            || Rows.GroupBy(static row => row.Line).Any(static line =>
+                line.Count() > 1 && line.Any(static row => row is { Mark: null, Cells: [not ""] }));
+    }
+
+    /// <summary>Returns the error, or null.</summary>
+    private string? AddDay(DateOnly date, bool isOff)
     {
         if (date.Year < WorkCalendar.FirstYear)
             return $"{date:O} must be from {WorkCalendar.FirstYear} on; --from leaves out earlier dates";
         if (date.Year > WorkCalendar.LastYear)
             return $"{date:O} must not be after {WorkCalendar.LastYear}; --through leaves out later dates";
+        Days.TryAdd(date, isOff);
         return Days[date] != isOff ? $"{date:O} is listed as a day off and as a working day" : null;
     }
 
-    private void ReadLines(string[] lines)
+    /// <summary>A year without a date shows a mistyped year, or a placeholder such as 1970-01-01.</summary>
+    private void CheckYears()
     {
-        if (DayTable.TryRead(lines, this))
+        if (_firstWanted is not null && LastWanted is not null)
             return;
-        lines = Array.ConvertAll(lines, new DateOrder(lines.Select(static line => line.Split('#')[0])).Rewrite);
-        if (!DayTable.TryReadWithoutHeader(lines, this))
-            DayList.Read(lines, this);
-    }
-
-    private void ReadYear(string text)
-    {
-        var read = new CalendarJson();
-        var problem = JsonFile.Check(text);
-        if (problem is null && RefusalOf(text, read) is { } refusal)
-            problem = new(LineOfRefusal(text), $"is not a yearly file of holiday-cn: {refusal}");
-        if (problem is not null)
-        {
-            Errors.Add(problem);
-            return;
-        }
-
-        Through = read.Through;
-        foreach (var (date, isOff) in read.ListedDays)
-            Add(WholeFile, new(date), isOff ? DayMark.Off : DayMark.Working);
-        WarnOfFile(IgnoredColumns.WarningsOfYear(JsonFile.Read(text, [])));
-        if (Through is null)
-            Warn(WholeFile, "has no days, because the holidays of its year are not published yet");
-    }
-
-    /// <summary>All unmarked dates if they look like working days, or else the first stretch that does.</summary>
-    private DateOnly[]? FindLikelyWorkingDays()
-    {
-        DateOnly[] dates = [.. _unmarked];
-        var quarters = Enumerable.Range(0, Math.Max(0, dates.Length - WeekdaysOfQuarter + 1))
-            .Select(start => dates[start..(start + WeekdaysOfQuarter)]);
-        return quarters.Prepend(dates)
-            .FirstOrDefault(static part => part.Length >= MinWeekdaysForWarning && LookLikeWorkingDays(part));
-    }
-
-    private void CheckWhole()
-    {
-        if (Listed is not { } all)
+        DateOnly[] dates = [.. Days.Keys.Order()];
+        foreach (var (date, next) in dates.Zip(dates.Skip(1)).Where(static two => two.Second.Year > two.First.Year + 1))
         {
             Refuse(
                 WholeFile,
-                "has no dates of days off or working days; must be a list of dates such as 2026-10-01, a table, "
-                + "ICS, or a file of holiday-cn");
-            return;
+                $"has no dates between {date:O} and {next:O}; correct the wrong year, or give both --from and --through");
         }
+    }
 
-        var weekdays = FindLikelyWorkingDays();
-        var daysOff = Days.Count(static day => day.Value);
-        if (weekdays is not null)
+    /// <summary>A list of trading days, or of all days, must not pass for a list of days off.</summary>
+    private void CheckUnmarkedDates()
+    {
+        DateOnly[] dates = [.. Groups.Where(static group => group is { Mark: null, Choice: null, Kinds: [] })
+            .SelectMany(static group => group.Rows).Where(static row => row.Days.Count == 1)
+            .Select(static row => row.Days.First).Distinct().Order()];
+        if (dates.Chunk(WeekdaysOfQuarter).FirstOrDefault(LookLikeWorkingDays) is { } weekdays)
         {
-            (weekdays.Length < MinWeekdaysForRefusal ? Warnings : Errors).Add(new(
+            Refuse(
                 WholeFile,
                 $"has most weekdays from {weekdays[0]:O} to {weekdays[^1]:O} as days off. If they are trading or "
-                + "working days, list them under the header trade_date. If not, write a range, or mark each with off"));
+                + "working days, list them under the header trade_date. If not, write a range, or give --off \"*\"");
         }
-        else if (all.Count >= MinDaysForWarning && daysOff * 2 > all.Count && !HasUsualDays)
+        else if (dates.Length > MaxDaysOffInRow && dates.Length == Listed?.Count)
         {
-            Warn(WholeFile, $"has {daysOff} days off in {all.Count} days; for trading days, add the header trade_date");
+            Refuse(WholeFile, "has a row for every day, but no column such as is_open. If all are off, give --off \"*\"");
         }
     }
 }

@@ -71,12 +71,12 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
 
     /// <summary>The first day of each occurrence.</summary>
     /// <param name="first">The first day of the first occurrence.</param>
-    /// <param name="through">Where a rule is cut off, or null.</param>
-    public DateOnly[] ReadStarts(DateOnly first, DateOnly? through)
+    /// <param name="file">Says which dates are wanted, and counts the work for rules.</param>
+    public DateOnly[] ReadStarts(DateOnly first, DaysFile file)
     {
         if (source["EXRULE"] is { } exceptions)
             Error ??= exceptions.Refuse("list these dates in EXDATE");
-        var starts = source["RRULE"] is { } rule ? Repeat(rule, first, through) : [first];
+        var starts = source["RRULE"] is { } rule ? Repeat(rule, first, file) : [first];
         return [.. starts.Concat(DatesOf("RDATE")).Except(DatesOf("EXDATE"))];
     }
 
@@ -89,9 +89,11 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         WrittenDates.AnyCase)]
     private static partial Regex Length();
 
-    private IEnumerable<DateOnly> Repeat(IcsProperty text, DateOnly first, DateOnly? through)
+    private IEnumerable<DateOnly> Repeat(IcsProperty text, DateOnly first, DaysFile file)
     {
-        var rule = IcsRule.Parse(text.Value);
+        // A rule runs to the end of the year, to show that the file reaches that year.
+        DateOnly? through = file.LastWanted is { } wanted ? new(wanted.Year, 12, 31) : null;
+        var rule = IcsRule.Parse(text.Value, first);
         if (rule is null)
             Error ??= text.Refuse(IcsRule.Expected);
         else if (rule is { Count: null, Until: null } && through is null)
@@ -101,7 +103,11 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         var limit = first.AddYears(IcsRule.MaxYears);
         if (last > limit)
             Error ??= text.Refuse($"must end within {IcsRule.MaxYears} years of DTSTART; --through ends it earlier");
-        return Error is null ? rule!.Dates(first, last ?? limit) : [];
+
+        // Some feeds begin all rules on one old date. That does no harm if the rule has its month, and --from cuts it.
+        if (rule is { HasFirst: false } && (file.Wants(new(first)) || rule.LacksMonth))
+            Error ??= text.Refuse("DTSTART is none of its dates, so correct one of them");
+        return Error is null ? rule!.Dates(last ?? limit, file.CountRuleDays) : [];
     }
 
     /// <summary>
@@ -114,15 +120,22 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         if (!until.EndsWith('Z') || begin.Value.EndsWith('Z'))
             return DateOf(rule, until);
         var utc = Parse(rule, until);
-        if (begin.Parameter("TZID") is not { } name)
-            return DateOnly.FromDateTime(utc);
+        var startTime = TimeOf(begin, begin.Value).TimeOfDay;
 
         // The last day counts only if the event begins by UNTIL. If it begins at 09:00 and UNTIL is 08:00 on Friday,
         // subtracting the 9 hours gives Thursday.
-        if (ZoneOf(name) is { } own)
-            return DateOnly.FromDateTime(Local(utc, own) - TimeOf(begin, begin.Value).TimeOfDay);
-        Error ??= rule.Refuse("the time zone of DTSTART is unknown, so write UNTIL as a date");
-        return default;
+        if (begin.Parameter("TZID") is { } name && ZoneOf(name) is { } own)
+            return DateOnly.FromDateTime(Local(utc, own) - startTime);
+
+        // A whole day has no zone. Outlook gives the midnight at which the last day begins for its author, and Google
+        // the second before the next midnight. Around noon in UTC, it is midnight in both New Zealand and Hawaii.
+        var endsDay = utc.Minute % 30 == 29;
+        var midnight = endsDay ? utc.AddMinutes(1) : utc;
+        if (startTime == TimeSpan.Zero && midnight.Hour is < 10 or > 12)
+            return DateOnly.FromDateTime(midnight.AddHours(12)).AddDays(endsDay ? -1 : 0);
+        if (zone is null)
+            Error ??= rule.Refuse("the time zone of DTSTART is unknown, so write UNTIL as a date");
+        return DateOnly.FromDateTime(Local(utc, zone ?? DateTimeZone.Utc) - startTime);
     }
 
     private IEnumerable<DateOnly> DatesOf(string name) =>

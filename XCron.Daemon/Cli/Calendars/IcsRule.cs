@@ -18,17 +18,34 @@ internal sealed partial class IcsRule
     private static readonly string[] Weekdays = ["SU", "MO", "TU", "WE", "TH", "FR", "SA"];
 
     private readonly Dictionary<string, string> _parts;
-    private readonly int[] _months;
-    private readonly int[] _monthDays;
-    private readonly (int Position, int Weekday)[] _weekdays;
+    private readonly DateOnly _first;
+    private readonly string _frequency;
+    private readonly int _weekStart;
+    private readonly HashSet<int> _months;
+    private readonly HashSet<int> _monthDays;
+    private readonly HashSet<int> _positions;
+    private readonly HashSet<(int Position, int Weekday)> _weekdays;
 
-    private IcsRule(Dictionary<string, string> parts)
+    private IcsRule(Dictionary<string, string> parts, DateOnly first)
     {
         _parts = parts;
-        _months = Numbers("BYMONTH");
-        _monthDays = Numbers("BYMONTHDAY");
+        _first = first;
+        _frequency = parts["FREQ"];
+        _weekStart = Array.IndexOf(Weekdays, parts.GetValueOrDefault("WKST", "MO"));
+        _months = [.. Numbers("BYMONTH")];
+        _monthDays = [.. Numbers("BYMONTHDAY")];
+        _positions = [.. Numbers("BYSETPOS")];
         _weekdays = [.. Values("BYDAY").Select(static day =>
             (day.Length == 2 ? 0 : Number(day[..^2]), Array.IndexOf(Weekdays, day[^2..])))];
+
+        // What the rule does not say is as in the first date. By the RFC, YEARLY with only BYMONTHDAY=7 is the 7th of
+        // every month, but Google writes it for one day a year.
+        if (LacksMonth && _weekdays.Count == 0)
+            _months.Add(first.Month);
+        if (_frequency is "YEARLY" or "MONTHLY" && _monthDays.Count == 0 && _weekdays.Count == 0)
+            _monthDays.Add(first.Day);
+        if (_frequency == "WEEKLY" && _weekdays.Count == 0)
+            _weekdays.Add((0, (int)first.DayOfWeek));
     }
 
     public int? Count => Numbers("COUNT") is [var count] ? count : null;
@@ -36,10 +53,12 @@ internal sealed partial class IcsRule
     /// <summary>As it is written. It can be a time in UTC.</summary>
     public string? Until => _parts.GetValueOrDefault("UNTIL");
 
-    private string Frequency => _parts["FREQ"];
+    public bool LacksMonth => _frequency == "YEARLY" && !_parts.ContainsKey("BYMONTH");
+
+    public bool HasFirst => DatesIn(PeriodOf(_first)).Contains(_first);
 
     /// <summary>Null if the rule is not as <see cref="Expected"/> says.</summary>
-    public static IcsRule? Parse(string text)
+    public static IcsRule? Parse(string text, DateOnly first)
     {
         Dictionary<string, string> parts = [];
         foreach (var part in text.ToUpperInvariant().Split(';', StringSplitOptions.RemoveEmptyEntries))
@@ -48,20 +67,19 @@ internal sealed partial class IcsRule
                 return null;
         }
 
-        var rule = parts.ContainsKey("FREQ") ? new IcsRule(parts) : null;
-        return rule is { Frequency: "WEEKLY" or "DAILY" } && rule._weekdays.Any(static day => day.Position != 0)
+        var rule = parts.ContainsKey("FREQ") ? new IcsRule(parts, first) : null;
+        return rule is { _frequency: "WEEKLY" or "DAILY" } && rule._weekdays.Any(static day => day.Position != 0)
             ? null
             : rule;
     }
 
     /// <summary>In order, beginning with the first date, which counts even if the rule does not have it.</summary>
-    public IEnumerable<DateOnly> Dates(DateOnly first, DateOnly last) =>
-        Matches(first, last).Where(date => date > first && date <= last).Prepend(first).Take(Count ?? int.MaxValue);
+    /// <param name="last">No later date is returned.</param>
+    /// <param name="mayTry">Gets the number of days that are tried next. False ends the rule early.</param>
+    public IEnumerable<DateOnly> Dates(DateOnly last, Func<int, bool> mayTry) =>
+        Matches(last, mayTry).Where(date => date > _first && date <= last).Prepend(_first).Take(Count ?? int.MaxValue);
 
     private static int Number(string digits) => int.Parse(digits, CultureInfo.InvariantCulture);
-
-    /// <summary>Position 1 is the first of <c>count</c> items, and -1 is the last. The index begins at 0.</summary>
-    private static bool IsAt(int position, int index, int count) => position == index + 1 || position == index - count;
 
     [GeneratedRegex(
         "^(FREQ=(YEARLY|MONTHLY|WEEKLY|DAILY)|(INTERVAL|COUNT)=[1-9][0-9]{0,3}|UNTIL=[0-9TZ]+"
@@ -73,64 +91,62 @@ internal sealed partial class IcsRule
 
     private int[] Numbers(string name) => Array.ConvertAll(Values(name), Number);
 
-    private IEnumerable<DateOnly> Matches(DateOnly first, DateOnly last)
+    private IEnumerable<DateOnly> Matches(DateOnly last, Func<int, bool> mayTry)
     {
         var interval = Numbers("INTERVAL").FirstOrDefault(1);
-        var positions = Numbers("BYSETPOS");
-        var period = PeriodOf(first);
-        for (var number = 0; period.First <= last; number++, period = PeriodOf(period.Last.AddDays(1)))
+        var period = PeriodOf(_first);
+        for (var number = 0; period.First <= last && mayTry(period.Count); number++)
         {
-            DateOnly[] dates = number % interval == 0 ? [.. period.Dates.Where(date => Has(date, first))] : [];
-            foreach (var (index, date) in dates.Index())
+            if (number % interval == 0)
             {
-                if (positions.Length == 0 || positions.Any(position => IsAt(position, index, dates.Length)))
+                foreach (var date in DatesIn(period))
                     yield return date;
             }
+
+            period = PeriodOf(period.Last.AddDays(1));
         }
     }
 
     private DaySpan PeriodOf(DateOnly date)
     {
-        var weekStart = Array.IndexOf(Weekdays, _parts.GetValueOrDefault("WKST", "MO"));
-        var week = date.AddDays(-(((int)date.DayOfWeek - weekStart + 7) % 7));
-        var month = date.AddDays(1 - date.Day);
-        return Frequency switch
+        var week = date.AddDays(-(((int)date.DayOfWeek - _weekStart + 7) % 7));
+        return _frequency switch
         {
             "YEARLY" => new(new(date.Year, 1, 1), new(date.Year, 12, 31)),
-            "MONTHLY" => new(month, month.AddMonths(1).AddDays(-1)),
+            "MONTHLY" => new(date.AddDays(1 - date.Day), date.AddDays(1 - date.Day).AddMonths(1).AddDays(-1)),
             "WEEKLY" => new(week, week.AddDays(6)),
             _ => new(date),
         };
     }
 
-    private bool Has(DateOnly date, DateOnly first)
+    /// <summary>In BYSETPOS, BYMONTHDAY and BYDAY, position 1 is the first, and -1 is the last.</summary>
+    private List<DateOnly> DatesIn(DaySpan period)
     {
-        if (_months.Length > 0 && !_months.Contains(date.Month))
-            return false;
-
-        // What the rule does not say is as in the first date.
-        if (_monthDays.Length == 0 && _weekdays.Length == 0)
+        List<DateOnly> dates = [];
+        for (var date = period.First; date <= period.Last; date = date.AddDays(1))
         {
-            return Frequency switch
-            {
-                "YEARLY" => date.Day == first.Day && (_months.Length > 0 || date.Month == first.Month),
-                "MONTHLY" => date.Day == first.Day,
-                "WEEKLY" => date.DayOfWeek == first.DayOfWeek,
-                _ => true,
-            };
+            if (Has(date))
+                dates.Add(date);
         }
 
+        return _positions.Count == 0 ? dates
+            : [.. dates.Where((_, index) => _positions.Contains(index + 1) || _positions.Contains(index - dates.Count))];
+    }
+
+    private bool Has(DateOnly date)
+    {
+        if (_months.Count > 0 && !_months.Contains(date.Month))
+            return false;
         var monthDays = DateTime.DaysInMonth(date.Year, date.Month);
-        if (_monthDays.Length > 0 && !_monthDays.Any(day => IsAt(day, date.Day - 1, monthDays)))
+        if (_monthDays.Count > 0 && !_monthDays.Contains(date.Day) && !_monthDays.Contains(date.Day - 1 - monthDays))
             return false;
 
         // BYDAY=-1MO is the last Monday of the month. In a yearly rule without BYMONTH, it is the last of the year.
-        var countsInYear = Frequency == "YEARLY" && _months.Length == 0;
+        var countsInYear = _frequency == "YEARLY" && _months.Count == 0;
         var daysBefore = countsInYear ? date.DayOfYear - 1 : date.Day - 1;
         var daysAfter = (countsInYear ? new DateOnly(date.Year, 12, 31).DayOfYear : monthDays) - daysBefore - 1;
-        var index = daysBefore / 7;
-        var count = index + 1 + (daysAfter / 7);
-        return _weekdays.Length == 0 || _weekdays.Any(day =>
-            day.Weekday == (int)date.DayOfWeek && (day.Position == 0 || IsAt(day.Position, index, count)));
+        var weekday = (int)date.DayOfWeek;
+        return _weekdays.Count == 0 || _weekdays.Contains((0, weekday))
+            || _weekdays.Contains((1 + (daysBefore / 7), weekday)) || _weekdays.Contains((-1 - (daysAfter / 7), weekday));
     }
 }

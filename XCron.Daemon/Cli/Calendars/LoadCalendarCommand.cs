@@ -40,15 +40,17 @@ internal static class LoadCalendarCommand
 
     public static readonly CliCommand Command = new("load", "Add the days of files to a calendar", RunAsync)
     {
-        Takes = [Name, FileNames, Weekdays, From, Through, EncodingName, Replace],
+        Takes = [Name, FileNames, Weekdays, From, Through, EncodingName, Replace, .. DayPatterns.All],
         Remarks = "A list has days off, such as 2026-10-01. \"2026-10-10 on\" is an extra working day, and # begins a "
             + "remark. A table has a header such as date,is_open. Lists and tables win over ICS and holiday-cn. It "
-            + "asks before it changes an existing calendar.",
+            + "shows what the days of a table or a feed become, and asks. If a file sorts its days into kinds, you "
+            + "must decide each kind. A PATTERN is a kind or a part of a text, and * stands for any characters.",
         Examples =
         [
             "xcron calendar load cn 2026.json 2027.json",
             "xcron calendar load office holidays.txt --through 2027-12-31",
             "xcron calendar load uk england-and-wales.ics --from 2026-01-01",
+            "xcron calendar load us us.ics --off \"Public holiday\" --skip Observance --yes",
             "echo 2026-12-31 | xcron calendar load cn - --yes",
         ],
     };
@@ -65,7 +67,12 @@ internal static class LoadCalendarCommand
         if (differs)
             await new PlanView(cli).ShowAsync(change);
         if (differs && !cli.IsDryRun)
+        {
+            // A change of an existing calendar has its own question.
+            if (stored is null && files.Any(static file => file.NeedsConfirmation))
+                await cli.ConfirmAsync($"Create {result.Data.Name} with these days?");
             result = await CalendarQuestion.SaveAsync(cli, stored, request, result);
+        }
 
         if (cli.IsJson)
             cli.Terminal.Json(result.Json);
@@ -80,8 +87,7 @@ internal static class LoadCalendarCommand
     /// </summary>
     private static async Task<DaysFile[]> ReadFilesAsync(Invocation cli)
     {
-        List<DaysFile> files = [];
-        List<string> errors = [];
+        List<(string Path, DaysFile File)> read = [];
         var from = DateOf(cli, From);
         var through = DateOf(cli, Through);
         if (from > through)
@@ -90,18 +96,24 @@ internal static class LoadCalendarCommand
         foreach (var path in cli.Get(FileNames)!)
         {
             var bytes = await TextFile.ReadBytesAsync(path, cli);
+            if (bytes.Length > DaysFile.MaxBytes)
+                throw CommandException.Usage($"{path}: is too large; must have at most {DaysFile.MaxBytes >> 20} MiB");
             byte[] mended = [.. bytes];
             IcsComponent.MendFolds(mended);
             var text = TextFile.Decode(path, Utf8.IsValid(mended) ? mended : bytes, legacy);
-            var file = new DaysFile(text, from, through);
-            files.Add(file);
-            errors.AddRange(file.Errors.OrderBy(static error => error.Line).Select(error => error.In(path)));
-            foreach (var warning in file.Warnings)
-                cli.Terminal.Warn(warning.Line == 0 ? $"{path} {warning.Message}" : warning.In(path));
+            read.Add((path, new DaysFile(text, from, through)));
         }
 
-        if (errors.Count > 0)
-            throw FileProblem.Report(cli.Terminal, errors);
+        ReportProblems(cli, read);
+        var files = read.ConvertAll(static one => one.File);
+        DayPatterns.Apply(cli, [.. files.SelectMany(static file => file.Groups)]);
+        foreach (var (path, file) in read)
+        {
+            await new DayReview(cli, path, file).ShowAndAskAsync();
+            file.Settle();
+        }
+
+        ReportProblems(cli, read);
 
         // Listed spans the dates of a file before --from and --through have cut them, and Days has those that are left.
         if (files.TrueForAll(static file => file is { Days.Count: 0, Listed: not null }))
@@ -110,6 +122,20 @@ internal static class LoadCalendarCommand
         [
             .. files.OrderBy(static file => (file.Format, file.Format == DaysFormat.HolidayCn ? file.Through : null)),
         ];
+    }
+
+    private static void ReportProblems(Invocation cli, List<(string Path, DaysFile File)> read)
+    {
+        List<string> errors = [];
+        foreach (var (path, file) in read)
+        {
+            errors.AddRange(file.Errors.OrderBy(static error => error.Line).Select(error => error.In(path)));
+            foreach (var warning in file.Warnings)
+                cli.Terminal.Warn(warning.Line == 0 ? $"{path} {warning.Message}" : warning.In(path));
+        }
+
+        if (errors.Count > 0)
+            throw FileProblem.Report(cli.Terminal, errors);
     }
 
     private static DateOnly? DateOf(Invocation cli, Option<string> option) => cli.Get(option) switch

@@ -1,11 +1,12 @@
-using System.Text;
+using System.Text.RegularExpressions;
+using nietras.SeparatedValues;
 
 namespace XCron.Daemon.Cli.Calendars;
 
 /// <summary>A row of CSV, without the quotes and spaces around its cells.</summary>
 /// <param name="Line">The line in which it begins, from 1.</param>
-/// <param name="IsOpen">Whether its quotes are still open where the next row or the end of the file comes.</param>
-internal sealed record TableRow(int Line, string[] Cells, bool IsOpen)
+/// <param name="Error">Why its cells cannot be used, or null.</param>
+internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
 {
     public string this[int column] => Cells.ElementAtOrDefault(column) ?? "";
 
@@ -13,54 +14,42 @@ internal sealed record TableRow(int Line, string[] Cells, bool IsOpen)
         "\t;,|".Where(line.Contains).DefaultIfEmpty(' ').MaxBy(sign => line.AsSpan().Count(sign));
 
     /// <summary>Reads from an index of the lines. Remarks and rows without a letter or digit are skipped.</summary>
-    public static IEnumerable<TableRow> Read(string[] lines, int index, char separator)
+    public static List<TableRow> Read(string[] lines, int index, char separator)
     {
-        for (; index < lines.Length; index++)
+        var options = new SepReaderOptions(new Sep(separator))
         {
-            var line = index + 1;
-            var cells = new List<string>();
-            var cell = new StringBuilder();
-            var isOpen = Split(lines[index], separator, isQuoted: false, cells, cell);
-
+            HasHeader = false,
+            DisableColCountCheck = true,
+            Unescape = true,
+            Trim = SepTrim.All,
+        };
+        using var reader = options.FromText(
+            string.Join('\n', lines.Skip(index).Select(static line => Remark().Replace(line, ""))));
+        List<TableRow> rows = [];
+        foreach (var row in reader)
+        {
             // A cell can have several lines, but a forgotten quote must not swallow the next date.
-            var hasDate = WrittenDates.HasDate(lines[index]);
-            while (isOpen && index + 1 < lines.Length && !(hasDate && WrittenDates.HasDate(lines[index + 1])))
-                isOpen = Split(lines[++index], separator, isQuoted: true, cells, cell.Append(' '));
-            cells.Add(cell.ToString().Trim());
-            if (cells.Exists(static text => text.Any(char.IsLetterOrDigit)))
-                yield return new(line, [.. cells], isOpen);
-        }
-    }
+            var isOpen = row.Span.Count('"') % 2 == 1 || row.Span.ToString().Split('\n').Count(WrittenDates.HasDate) > 1;
+            var error = isOpen ? "has a quote that is not closed in its row" : null;
+            List<string> cells = [];
+            for (var column = 0; column < row.ColCount && cells.Count <= DayColumn.MaxCount; column++)
+            {
+                // Several spaces in a row are one separator. Spreadsheets can add thousands of empty columns.
+                var cell = row[column].ToString().Replace('\n', ' ').Trim();
+                if (cell != "" || (separator != ' ' && cells.Count < DayColumn.MaxCount))
+                    cells.Add(cell);
+            }
 
-    /// <summary>Returns whether the last cell goes on in the next line.</summary>
-    private static bool Split(string line, char separator, bool isQuoted, List<string> cells, StringBuilder cell)
-    {
-        for (var index = 0; index < line.Length; index++)
-        {
-            var sign = line[index];
-            if (isQuoted && line.AsSpan(index).StartsWith("\"\""))
-            {
-                cell.Append(line[++index]);
-            }
-            else if (sign == '"' && (isQuoted || cell.Length == 0))
-            {
-                isQuoted = !isQuoted;
-            }
-            else if (!isQuoted && sign == '#' && (index == 0 || line[index - 1] == ' '))
-            {
-                break;
-            }
-            else if (!isQuoted && sign == separator && (sign != ' ' || cell.Length > 0))
-            {
-                cells.Add(cell.ToString().Trim());
-                cell.Clear();
-            }
-            else if (cell.Length > 0 || !char.IsWhiteSpace(sign))
-            {
-                cell.Append(sign);
-            }
+            if (cells.Count > DayColumn.MaxCount)
+                error = $"has too many columns; must have at most {DayColumn.MaxCount}";
+            if (error is not null || cells.Exists(static cell => cell.Any(char.IsLetterOrDigit)))
+                rows.Add(new(index + row.LineNumberFrom, [.. cells], error));
         }
 
-        return isQuoted;
+        return rows;
     }
+
+    /// <summary>A line that begins with #, or the end of a last cell. A cell that is only # names a column.</summary>
+    [GeneratedRegex(@"^ *#(?![,;|\t]).*| #(?>[^""#,;|\t]*)$")]
+    private static partial Regex Remark();
 }

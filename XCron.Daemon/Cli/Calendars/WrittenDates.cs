@@ -10,10 +10,10 @@ internal static partial class WrittenDates
     public const RegexOptions AnyCase =
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
 
-    public const string MonthName = "(?<![a-z])(?<name>jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
-        + @"(uary|ruary|ch|il|e|y|ust|t|tember|ober|ember)?(?![a-z])\.?";
-
     public const string RangeSign = @"(\.\.+|[-~〜至到→…]+|(?<![a-z])(to|through|thru|until|till|bis)(?![a-z]))";
+
+    private const string MonthName = "(?<![a-z])(?<name>jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
+        + @"(uary|ruary|ch|il|e|y|ust|t|tember|ober|ember)?(?![a-z])\.?";
 
     private const string Year = "(?<year>[0-9]{4})";
     private const string Month = "(?<month>[0-9]{1,2})";
@@ -22,13 +22,14 @@ internal static partial class WrittenDates
 
     /// <summary>
     /// Matches 2026-10-01, 2026年10月1日, 20261001, 1.10.2026, 1st Oct 2026 and Oct 1, 2026, in this order. The time of
-    /// midnight may follow, such as "T00:00:00Z" or " 12:00 AM".
+    /// midnight may follow, such as "T00:00:00Z" or " 12:00 AM", or the last minute of the day.
     /// </summary>
     private const string FullDate =
         $"(?<![0-9])({Year}[-/.]{Month}[-/.]{Day}|{Year} ?年 ?{Month} ?月 ?{Day}( ?[日号])?"
         + $@"|(?<year>(19|2[0-9])[0-9][0-9])(?<month>[0-9][0-9])(?<day>[0-9][0-9])|{Day}\.{Month}\.{Year}"
         + $"|{Day}(st|nd|rd|th)?[ -]{MonthName}(, |[ -]){Year}|{MonthName} {Day}(st|nd|rd|th)?,? {Year})(?![0-9])"
-        + @"([ T](0?0:00(:00(\.0+)?)?(Z|[+-][0-9][0-9]:?[0-9][0-9])?|12:00(:00)? AM)(?![0-9:]))?";
+        + @"([ T]((?<midnight>0?0:00(:00(\.0+)?)?|12:00(:00)? AM)|23:59(:59)?)(Z|[+-][0-9][0-9]:?[0-9][0-9])?"
+        + "(?![0-9:]))?";
 
     private static readonly string[] MonthNames =
         ["JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC"];
@@ -48,10 +49,25 @@ internal static partial class WrittenDates
 
     public static bool HasDate(string text) => Date().IsMatch(text) || DateOrder.IsNeededFor(text);
 
+    public static bool BeginsWithDate(string text) =>
+        Date().Match(text) is { Success: true, Index: 0 } || Undecided().Match(text) is { Success: true, Index: 0 };
+
+    public static bool HasMidnight(string text) => Date().Match(text).Groups["midnight"].Success;
+
+    /// <summary>For a text that is only the name of a weekday, in English or Chinese. Null for any other.</summary>
+    public static DayOfWeek? WeekdayOf(string text)
+    {
+        if (text is ['周' or '週', _] or ['星', '期', _] && "日一二三四五六".IndexOf(text[^1]) is >= 0 and var index)
+            return (DayOfWeek)index;
+        var name = text.TrimEnd('.');
+        return name.Length < 3 ? null : Enum.GetValues<DayOfWeek>().Cast<DayOfWeek?>()
+            .FirstOrDefault(day => $"{day}".StartsWith(name, StringComparison.OrdinalIgnoreCase));
+    }
+
     /// <summary>The days of a text that has one date or range, and no other number.</summary>
     public static DaySpan? Only(string text) =>
         Find(text, out var found) is null && found is [var one]
-        && Padding().IsMatch(text[..one.Start]) && Padding().IsMatch(text[one.End..])
+        && Padding().IsMatch(text[..one.Start].Trim(' ', '\'')) && Padding().IsMatch(text[one.End..].Trim(' ', '\''))
             ? one.Days
             : null;
 
@@ -69,6 +85,8 @@ internal static partial class WrittenDates
             var range = RangeEnd().Match(text, end);
             if ((range.Success ? DateOf(range, first) : first) is not { } last)
                 return $"{Shown.Text(date.Value + range.Value)} ends with a date that does not exist";
+            if (last > first && range.Groups["midnight"].Success)
+                return $"{Shown.Text(range.Value.Trim())} can be the last day or the day after; write it without 00:00";
             found.Add((new(first, last), date.Index, end + range.Length));
         }
 
@@ -110,8 +128,8 @@ internal static partial class WrittenDates
         AnyCase)]
     private static partial Regex RangeEnd();
 
-    /// <summary>What may stand before or after a single date: spaces, single quotes and a weekday.</summary>
-    [GeneratedRegex($"^[ ']*{Weekday}[ ']*$", AnyCase)]
+    /// <summary>What may stand before or after a single date, besides spaces and single quotes.</summary>
+    [GeneratedRegex($"^{Weekday}$", AnyCase)]
     private static partial Regex Padding();
 
     /// <summary>A date such as 01/02/26, in which it is not clear which number is the month.</summary>
