@@ -16,6 +16,10 @@ internal abstract class Fuzzer
     public static IReadOnlyDictionary<string, Func<Fuzzer>> All { get; } = new Dictionary<string, Func<Fuzzer>>
     {
         ["requests"] = static () => new RequestFuzzer(),
+        ["holiday-lists"] = static () => new HolidayFuzzer(HolidayFuzzer.Lists),
+        ["holiday-tables"] = static () => new HolidayFuzzer(HolidayFuzzer.Tables),
+        ["holiday-ics"] = static () => new HolidayFuzzer(HolidayFuzzer.Feeds),
+        ["holiday-cn"] = static () => new HolidayFuzzer(HolidayFuzzer.Years),
         ["times"] = static () => new TimeFuzzer(),
         ["cron"] = static () => new CronFuzzer(),
         ["import"] = static () => new ImportFuzzer(),

@@ -104,7 +104,8 @@ internal sealed class CalendarCommandsTests : SharedNode
             """);
 
         var loaded = await SucceedAsync(
-            Shell, "calendar", "load", "trade", table, ics, "--from=2090-01-01", "--through=2091-12-31", "--json");
+            Shell, "calendar", "load", "trade", table, ics, "--from=2090-01-01", "--through=2091-12-31",
+            "--json", "-y");
 
         using (Assert.EnterMultipleScope())
         {
@@ -112,6 +113,49 @@ internal sealed class CalendarCommandsTests : SharedNode
             Assert.That(loaded.Json.GetProperty("on").ToString(), Is.EqualTo("""["2090-10-07"]"""));
         }
     }
+
+    [Test]
+    public async Task The_days_of_a_table_are_shown_by_their_text_before_the_question()
+    {
+        var table = Save("t.csv", "date,name\n2090-10-02,Feast\n2090-10-03,Feast\n2090-10-07,Munkanap");
+        string[] load = ["calendar", "load", "shown", table, "--on", "munka"];
+
+        var unanswered = await Shell.RunAsync(load);
+        var declined = await (Shell with { Width = 80, Input = "n\n" }).RunAsync(load);
+        var accepted = await SucceedAsync(Shell with { Width = 80, Input = "y\n" }, load);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(unanswered.Errors, Does.Contain("Add --yes"));
+            Assert.That(unanswered.Output, Does.Contain(
+                "  on    Munkanap  2090-10-07 Sat\n  off   Feast  2090-10-02 Mon, 2090-10-03 Tue\n"));
+            Assert.That(declined.Exit, Is.EqualTo(ExitCode.Failed));
+            Assert.That(accepted.Output, Does.Contain("+ on 2090-10-07").And.Contain("Saved."));
+        }
+    }
+
+    [Test]
+    public async Task Each_kind_needs_an_option_or_an_answer()
+    {
+        var table = Save("t.csv", "date,name,type\n2090-10-02,Feast,public\n2090-10-03,Eve,optional");
+        string[] load = ["calendar", "load", "kinds", table, "--off", "public", "--dry-run"];
+
+        var refused = await Shell.RunAsync([.. load, "--yes"]);
+        var answered = await SucceedAsync(Shell with { Width = 80, Input = "skip\n" }, load);
+        var decided = await SucceedAsync(Shell, [.. load, "--skip", "optional", "--json"]);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(refused.Exit, Is.EqualTo(ExitCode.Usage));
+            Assert.That(refused.Errors, Does.Contain("give --off, --on or --skip").And.Contain("type=optional"));
+            Assert.That(answered.Output, Does.Contain("+ off 2090-10-02").And.Not.Contain("+ off 2090-10-03"));
+            Assert.That(decided.Json.GetProperty("off").ToString(), Is.EqualTo("""["2090-10-02"]"""));
+        }
+    }
+
+    [Test]
+    public async Task A_large_file_is_refused() => Assert.That(
+        (await LoadAsync("", new string('\n', (2 << 20) + 1), "")).Errors, Does.Contain("at most 2 MiB"));
 
     [TestCase("", "2090-12-25", "", "2090-12-31", "ends on 2090-12-31")]
     [TestCase("", "2090-12-25\n2091-01-01", "", "2091-01-01", "ends on 2091-01-01")]

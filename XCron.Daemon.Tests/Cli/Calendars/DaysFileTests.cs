@@ -14,31 +14,22 @@ internal sealed class DaysFileTests
     [TestCase("2026-10-01 - 2026-10-02\n2026-10-10,国庆节,补班")]
     [TestCase("2026-10-01至10-02 国庆节放假2天\n2026-10-10 国庆节调休上班")]
     [TestCase("2026年10月1日（周四）至2日（周五）放假调休\n补班：２０２６年１０月１０日")]
-    [TestCase("National Day,1 Oct 2026 to October 2, 2026\nSaturday (working day),10.10.2026")]
+    [TestCase("National Day,1 Oct 2026 to October 2, 2026\non,10.10.2026")]
     [TestCase("20261001..20261002\n20261010 国庆节（班）")]
-    [TestCase("2026-10-01 00:00:00,off\n2026-10-02T00:00:00+08:00,closed\n2026.10.10,open")]
+    [TestCase("2026-10-01 00:00:00,off\n2026-10-02T00:00:00+08:00,closed\n2026.10.10,on")]
     [TestCase("exchange,cal_date,is_open,pretrade_date\nSSE,20261010,1,20261009\nSSE,20261002,0,\nSSE,20261001,0,")]
     [TestCase(",calendar_date,is_trading_day\n0,2026-10-01,0.0\n1,2026-10-02,False\n2,2026-10-10,True")]
     [TestCase("sep=;\nOurs;;\n\nName;Date;Is Holiday\n\"a;\n\"\"b\"\"\";2026-10-01;Y\n;2026-10-02;Y\n;2026-10-10;N")]
     [TestCase("西元日期,星期,是否放假,備註\n20261001,四,2,\n20261002,五,2,\n20261010,六,0,補行上班")]
-    [TestCase("Date\tDay\tHoliday\n2026-10-01\tThu\tOur\u00A0day\n2026-10-02\tFri\t\n2026-10-10\tSat\tWorkday")]
+    [TestCase("Date\tDay\tHoliday\n2026-10-01\tThu\tOur\u00A0day\n2026-10-02\tFri\t\n2026-10-10\tSat\ton")]
     [TestCase("| 名称 | 开始 | 结束 |\n|---|---|---|\n| 国庆节 | 2026-10-01 | 2026-10-02 |\n| 补班 | 2026-10-10 | |")]
     [TestCase("date  is_open\n2026-10-01  0\n2026-10-02  0 # a remark\ndate  is_open\n2026-10-10  1")]
     [TestCase("""
         {"year": 2026, "papers": [], "days": [{"name": "国庆节", "date": "2026-10-01", "isOffDay": true},
           {"date": "2026-10-02", "isOffDay": true}, {"date": "2026-10-10", "isOffDay": false}]}
         """)]
-    public void Each_form_gives_the_same_days(string text)
-    {
-        var file = new DaysFile(text);
-
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That(file.Errors, Is.Empty);
-            Assert.That(file.Days.Keys.Select(date => (date.Month, date.Day, file.Days[date])),
-                Is.EquivalentTo([(10, 1, true), (10, 2, true), (10, 10, false)]));
-        }
-    }
+    public void Each_form_gives_the_same_days(string text) =>
+        Assert.That(Describe(new DaysFile(text)), Is.EqualTo("10-01 10-02 10-10+"));
 
     [Test]
     public void A_name_or_a_mark_of_rest_gives_a_day_off(
@@ -46,11 +37,62 @@ internal sealed class DaysFileTests
             "New Year's Day", "International Workers' Day", "Martin Luther King, Jr. Day", "Independence Day, July 4",
             "Day 2", "New Year 2027", "1. Weihnachtstag", "Christmas (observed on Monday)", "Regular Holiday",
             "non-working day", "not a trading day", "国庆节 假期 第1天/共7天", "调休", "不上班", "非交易日", "休市",
-            "放假1天，不调休", "10月1日", "off, half a day", "on leave", "1 de Octubre",
+            "放假1天，不调休", "10月1日", "off, half a day", "1 de Octubre",
             "l'Épiphanie", "The first weekday after Christmas Day")]
         string words) =>
         Assert.That(Describe(new DaysFile($"2026-10-01 {words}")), Is.EqualTo("10-01"));
 
+    [TestCase("date,name\n2026-10-10,\"Bridge day, working day moved to Saturday\"", "10-10")]
+    [TestCase("date,name\n2026-10-10,Áthelyezett munkanap\n2026-12-24,Short day", "10-10 12-24")]
+    [TestCase("2026-10-10 working day", "10-10")]
+    [TestCase("2026-10-01 国庆节 7天", "10-01")]
+    [TestCase("2026-10-01 moved from 2026-10-02", "10-01 10-02")]
+    public void Words_decide_nothing_and_a_person_confirms_them(string text, string days)
+    {
+        var file = new DaysFile(text);
+
+        Assert.That((Describe(file), file.NeedsConfirmation), Is.EqualTo((days, true)));
+    }
+
+    [Test]
+    public void A_plain_list_needs_no_confirmation() => Assert.That(
+        new DaysFile("2026-12-25 Christmas Day\n2026-10-01..2026-10-07\n2026-10-10 on").NeedsConfirmation, Is.False);
+
+    [Test]
+    public void Unclear_marks_leave_the_day_to_a_person(
+        [Values(
+            "2026-10-10 调休", "2026-10-10 放假 补班", "2026-10-10,休,补班", "2026-10-10 不放假", "2026-10-10 补10月7日",
+            "2026-10-01 on leave", "2026-10-01 放假半天", "2026-10-01,国庆节,10月10日补班",
+            "date,is_open,is_workday\n2026-10-10,0,1")]
+        string text) =>
+        Assert.That(Describe(new DaysFile(text)), Does.Match(@"^10-..\?$"));
+
+    [TestCase("start,end\n2028-04-12 00:00:00,2028-04-13 00:00:00", "04-12")]
+    [TestCase("Start Date,End Date,End Time\n2028-04-12,2028-04-13,12:00:00 AM", "04-12")]
+    [TestCase("start,end\n2028-04-12 00:00:00,2028-04-13 23:59:59", "04-12 04-13")]
+    [TestCase("start,end\n2028-04-12 0:00,2028-04-13 0:00\n2028-05-01 0:00,2028-05-01 0:00", "04-12 04-13 05-01")]
+    [TestCase("date,year,month,day\n2026-10-01,2026,10,1", "10-01")]
+    [TestCase("date,year,month,day\n2026-10-01,2026,10,1\n2026-12-25,2026,12,25", "10-01 12-25")]
+    [TestCase("#,date\n1,2026-10-01", "10-01")]
+    public void A_table_gives_its_days(string text, string days) =>
+        Assert.That(Describe(new DaysFile(text)), Is.EqualTo(days));
+
+    [TestCase("\nx", DaysFile.MaxLines, "f: has too many lines")]
+    [TestCase("\n2026-01-01..2026-12-31", 1000, "f: has too many days")]
+    [TestCase(",x", DayColumn.MaxCount, "f:2: has too many columns")]
+    [TestCase("\nx", 1000, "f: has more than 50 errors")]
+    public void A_file_past_a_limit_is_refused(string part, int count, string error) => Assert.That(
+        new DaysFile($"date\n2026-10-01{string.Concat(Enumerable.Repeat(part, count))}").Errors[^1].In("f"),
+        Does.StartWith(error));
+
+    [TestCase("2026-10-01\n2036-10-02", "f: has no dates between 2026-10-01 and 2036-10-02")]
+    [TestCase("date\n1970-01-01\n2026-10-01", "f: has no dates between 1970-01-01 and 2026-10-01")]
+    [TestCase("date,day\n2027-10-01,Thu", "f:2: 2027-10-01 is a Friday, but its row says \"Thu\"")]
+    [TestCase("start,end\n2028-04-12 0:00,2028-04-15 0:00", "f:1: end can be the last day or the day after")]
+    [TestCase("2028-04-12 00:00 - 2028-04-13 00:00", "f:1: \"- 2028-04-13 00:00\" can be the last day")]
+    [TestCase("date,is_holiday,observed\n2026-07-04,1,2026-07-03", "f:2: observed has dates that xcron does not use")]
+    [TestCase("2026-10-01,2026-10-07,国庆节", "f:1: column 2 has dates that xcron does not use")]
+    [TestCase("date,name\n2026-10-01,5\" disk\n2026-10-02,3\" disk", "f:2: has a quote that is not closed")]
     [TestCase("2026-10-01\n2026-02-30", "f:2: \"2026-02-30\" is not a date")]
     [TestCase("01/02/2026", "f:1: \"01/02/2026\" is not a date")]
     [TestCase("2026-10-07 - 2026-10-01", "f:1: 2026-10-07 to 2026-10-01 is no range")]
@@ -62,12 +104,8 @@ internal sealed class DaysFileTests
     [TestCase("date,name\n12/25/2030,\"a b\n12/26/2030,\"cd\"", "f:2: has a quote that is not closed")]
     [TestCase("# nothing", "f: has no dates")]
     [TestCase("date,is_open\n2026-10-01,0\n2026-10-02,", "f:3: is_open is \"\"; must be 1 or 0")]
-    [TestCase("date,type\n2026-10-01,2", "f:2: type is \"2\", which xcron cannot interpret")]
-    [TestCase("date,\n2026-10-01,1", "f:2: column 2 is \"1\", which")]
-    [TestCase("date,is_open\n2026-10-01,0,2026-10-02,0", "f:2: has a date in a column that the header lacks")]
-    [TestCase("date,moved\n2026-10-01,2026-10-02", "f:2: moved is \"2026-10-02\", which")]
-    [TestCase("date,is_open,is_workday\n2026-10-10,0,1", "f:2: is_open and is_workday disagree")]
-    [TestCase("date,state\n2026-10-01,VIC\n2026-10-02,NSW", "f:3: state is \"NSW\", unlike in line 2")]
+    [TestCase("date,is_open\n2026-10-01,0,2026-10-02,0", "f:2: column 3 has dates that xcron does not use")]
+    [TestCase("date,moved\n2026-10-01,2026-10-02", "f:2: moved has dates that xcron does not use")]
     [TestCase("date,name\n2026-10-01,\"a b\n2026-10-02,\"cd\"", "f:2: has a quote that is not closed")]
     [TestCase("补班\ndate\n2026-10-10", "f:1: \"补班\" may speak of working days")]
     [TestCase("{\"holidays\": []}", "f: is not a yearly file of holiday-cn")]
@@ -77,19 +115,15 @@ internal sealed class DaysFileTests
         """{"year": 2026, "days": [{"date": "2026-10-01", "isOffDay": true, "date": "2026-10-02"}]}""",
         "f: is not a yearly file of holiday-cn: holiday_cn.days.date is given twice")]
     public void What_could_be_misread_is_refused(string text, string error) =>
-        Assert.That(new DaysFile(text).Errors.Single().In("f"), Does.StartWith(error));
+        Assert.That(Describe(new DaysFile(text)), Does.StartWith(error));
 
     [Test]
     public void A_line_with_two_meanings_is_refused_by_its_number(
         [Values(
-            "2030-01-02,1", "2030-01-02,Wed,0", "2030-01-02;TRUE", "2030-01-02 Y", "2030-01-02,元旦,否",
-            "SSE,20300102,1", "2026-10-01, 02, 03", "2026-10-01 国庆节 7天", "2026-10-01 to Oct 7",
-            "2026-10-01 国庆节 10月2日", "2026-10-01 国庆节 至 2026-10-07", "2026-10-01/2026-10-07",
-            "2026-10-01,2026-10-07,国庆节", "2026-10-10 调休", "2026-10-10 放假 补班", "2026-10-10 2026-10-11 补班",
-            "休 2026-10-01 班 2026-10-10", "2026-12-24 Christmas Eve (half day)", "2026-12-24 13:00",
-            "2026-12-24 not a holiday", "2026-12-24 不放假", "2026-12-24 office is open as usual",
-            "2026-10-01 National Day (changed 2026-09-01)", "Revision 2026-09-01", "补班:", "2026-10-10,休,补班",
-            "2026-10-01 国庆节放假七天", "2026-10-10 补10月7日",
+            "2030-01-02 1", "2030-01-02 Y", "2026-10-01, 02, 03", "2026-10-01 to Oct 7",
+            "2026-10-01 国庆节 至 2026-10-07", "2026-10-01/2026-10-07", "2026-10-10 2026-10-11 补班",
+            "休 2026-10-01 班 2026-10-10", "2026-12-24 13:00", "2026-10-01 National Day (changed 2026-09-01)",
+            "Revision 2026-09-01", "补班:",
             "[{\"date\": \"2026-10-10\", \"isOffDay\": false}]")]
         string line) =>
         Assert.That(new DaysFile($"2026-01-01\n{line}").Errors.Select(error => error.Line), Is.EqualTo([2]));
@@ -105,12 +139,13 @@ internal sealed class DaysFileTests
             CultureInfo.InvariantCulture, format, day.Key, day.Value ? 0 : 1, day.Value, day.Value ? null : day.Key));
 
         var file = new DaysFile(string.Join('\n', rows.Prepend(header)));
+        file.Settle();
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(file.Errors, Is.Empty);
             Assert.That(file.Days, Is.EquivalentTo(all));
-            Assert.That(file.Warnings.Single().Message, Does.EndWith(warning));
+            Assert.That(file.Warnings[0].Message, Does.EndWith(warning));
         }
     }
 
@@ -126,7 +161,7 @@ internal sealed class DaysFileTests
 
         var file = new DaysFile(string.Join('\n', rows.Prepend("date,holiday")));
 
-        Assert.That(Describe(file), Does.StartWith("f:1: has a row for every day"));
+        Assert.That(Describe(file), Does.StartWith("f: has a row for every day"));
     }
 
     [TestCase("date,name\n1/2/2030,Ours\n12/25/2030 0:00,Christmas", "01-02 12-25")]
@@ -142,13 +177,14 @@ internal sealed class DaysFileTests
 
     [TestCase("date", 65, "", true)]
     [TestCase("", 20, "", true)]
-    [TestCase("date,exchange\n2020-01-02,SSE", 65, ",SSE", true)]
+    [TestCase("date,exchange\n2029-01-02,SSE", 65, ",SSE", true)]
     [TestCase("date", 65, ",off", false)]
     [TestCase("trade_date", 65, "", false)]
     [TestCase("date", 10, "", false)]
     public void Weekdays_in_a_row_must_say_what_they_are(string header, int count, string words, bool isRefused)
     {
         var file = new DaysFile($"{header}\n{Weekdays(new(2030, 1, 2), count, words)}");
+        file.Settle();
 
         Assert.That(file.Errors.SingleOrDefault()?.Message, isRefused ? Does.Contain("header trade_date") : Is.Null);
     }
@@ -174,7 +210,6 @@ internal sealed class DaysFileTests
         [Values("2029-12-24 to Jan 7", "Working days since 2020-01-01")] string line) =>
         Assert.That(new DaysFile($"{line}\n2030-12-25", new(2030, 1, 1)).Errors.Single().Line, Is.EqualTo(1));
 
-    [TestCase("date,type\n2026-10-01,State Holiday", "f:2: rows with \"State Holiday\" count as days off")]
     [TestCase("2026-10-10 # 补班", "f:1: is a day off")]
     [TestCase("2026-10-01 2026-10-07", "f:1: is read as two days")]
     public void A_line_that_may_be_a_slip_gets_a_warning(string line, string warning) =>
@@ -185,9 +220,19 @@ internal sealed class DaysFileTests
         new DaySpan(first, first.AddYears(1)).Dates.Where(date => !new DaySpan(date).IsWeekend).Take(count)
             .Select(date => $"{date:O}{words}"));
 
-    /// <summary>Such as "10-01 10-10+", where + is a working day. Errors take the place of the days.</summary>
-    internal static string Describe(DaysFile file, string format = "MM-dd") => string.Join(' ', file.Errors.Count > 0
-        ? file.Errors.Select(error => error.In("f"))
-        : file.Days.OrderBy(day => day.Key)
-            .Select(day => day.Key.ToString(format, CultureInfo.InvariantCulture) + (day.Value ? "" : "+")));
+    /// <summary>
+    /// Settles the file. Gives a text such as "10-01 10-10+ 12-24?", where + is a working day, and ? is undecided.
+    /// Errors take the place of the days.
+    /// </summary>
+    internal static string Describe(DaysFile file, string format = "MM-dd")
+    {
+        file.Settle();
+        var undecided = file.Groups.Where(group => group.Meaning == DayMeaning.Undecided)
+            .SelectMany(group => group.Rows).SelectMany(file.WantedDates).Select(date => (Date: date, Sign: "?"));
+        var days = file.Days.Select(day => (Date: day.Key, Sign: day.Value ? "" : "+")).Concat(undecided);
+        return string.Join(' ', file.Errors.Count > 0
+            ? file.Errors.Select(error => error.In("f"))
+            : days.OrderBy(day => day.Date)
+                .Select(day => day.Date.ToString(format, CultureInfo.InvariantCulture) + day.Sign));
+    }
 }

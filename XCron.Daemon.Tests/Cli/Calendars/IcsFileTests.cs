@@ -8,7 +8,6 @@ namespace XCron.Daemon.Tests.Cli.Calendars;
 internal sealed class IcsFileTests
 {
     private const string Christmas = "DTSTART;VALUE=DATE:20301225";
-    private const string Uid = "UID:0123456789abcdef0123456789abcdef-2030";
 
     [TestCase($"{Christmas}|DTEND;VALUE=DATE:20301227", "12-25 12-26")]
     [TestCase(Christmas, "12-25")]
@@ -25,13 +24,15 @@ internal sealed class IcsFileTests
     [TestCase($"UID:a|{Christmas}|SEQUENCE:1||UID:a|DTSTART:20301226", "12-25")]
     [TestCase($"{Christmas}|RDATE;VALUE=DATE:20301227,20301230|EXDATE:20301227", "12-25 12-30")]
     [TestCase($"UID:a|{Christmas}|RDATE:20301226||UID:a|RECURRENCE-ID:20301226|DTSTART:20301230", "12-25 12-30")]
-    [TestCase($"{Christmas}||DTSTART:20301224|DESCRIPTION:Observance\\nHide it\\, if you like", "12-25")]
-    [TestCase($"{Christmas}||DTSTART:20301224|DESCRIPTION:Gedenktag\\nSiehe Google Kalender > Feiertage", "12-25")]
-    [TestCase($"{Christmas}||DTSTART:20301224|SUMMARY:Christmas Eve (half day)", "12-25")]
     [TestCase($"{Christmas}|SUMMARY:节日（休）||DTSTART:20301222|SUMMARY:冬至", "12-25")]
     [TestCase($"{Christmas}|X-APPLE-SPECIAL-DAY:ALTERNATE-WORKDAY||DTSTART:20301222", "12-25+")]
     [TestCase($"{Christmas}|SUMMARY:假期|DESCRIPTION:28日上班||DTSTART:20301228|SUMMARY:上班(补假期)", "12-25 12-28+")]
     [TestCase("DTSTART:20301228T090000|DTEND:20301228T180000|SUMMARY:元旦 补班 第1天/共1天", "12-28+")]
+    [TestCase($"{Christmas}|SUMMARY:Bridge day\\, working day moved to Saturday", "12-25")]
+    [TestCase($"{Christmas}||DTSTART:20301222|SUMMARY:冬至|CATEGORIES:节气", "12-25")]
+    [TestCase($"{Christmas}|DESCRIPTION:Holiday||DTSTART:20301228|DESCRIPTION:补班", "12-25 12-28+")]
+    [TestCase("DTSTART:20301224T130000|DTEND:20301224T180000", "12-24?")]
+    [TestCase("DTSTART:20301228|SUMMARY:元旦调休", "12-28?")]
     public void An_event_gives_its_days(string events, string days) =>
         Assert.That(DaysFileTests.Describe(new DaysFile(Calendar(events))), Is.EqualTo(days));
 
@@ -44,6 +45,10 @@ internal sealed class IcsFileTests
     [TestCase("DTSTART:20300104|RRULE:FREQ=WEEKLY;INTERVAL=2;COUNT=3;BYDAY=MO,FR", "300104 300114 300118")]
     [TestCase("DTSTART;TZID=Asia/Tokyo:20300101T000000|RRULE:FREQ=DAILY;UNTIL=20300101T150000Z", "300101 300102")]
     [TestCase("DTSTART:19001225|RRULE:FREQ=YEARLY;UNTIL=20290101", "281225")]
+    [TestCase("DTSTART:20310707|RRULE:FREQ=YEARLY;BYMONTHDAY=7", "310707 320707")]
+    [TestCase("DTSTART;VALUE=DATE:20301005|RRULE:FREQ=DAILY;UNTIL=20301006T160000Z", "301005 301006 301007")]
+    [TestCase("DTSTART;VALUE=DATE:20301005|RRULE:FREQ=DAILY;UNTIL=20301006T235959Z", "301005 301006")]
+    [TestCase("DTSTART:19700101|RRULE:FREQ=YEARLY;BYMONTH=5;BYDAY=-1MO;UNTIL=20290101", "280529")]
     public void A_rule_is_followed_between_the_wanted_dates(string events, string days) => Assert.That(
         DaysFileTests.Describe(new DaysFile(Calendar(events), new(2028, 1, 1), new(2032, 12, 31)), "yyMMdd"),
         Is.EqualTo(days));
@@ -59,39 +64,37 @@ internal sealed class IcsFileTests
     [TestCase($"{Christmas}|DTEND:20401225", "f:4: 2030-12-25 to 2040-12-24 is no range")]
     [TestCase("DTSTART:20300230", "f:4: DTSTART is \"20300230\"; must be a date")]
     [TestCase("SUMMARY:Christmas", "f:3: the event has no DTSTART")]
-    [TestCase("DTSTART:20301224T130000|DTEND:20301224T180000", "f:4: DTSTART is \"20301224T130000\"; the event must")]
-    [TestCase("DTSTART:20301228|SUMMARY:元旦调休", "f:5: SUMMARY is \"元旦调休\"; it can mean")]
-    [TestCase("DTSTART:20301031|SUMMARY:Halloween", "f:5: SUMMARY is \"Halloween\"; that is seldom a day off")]
+    [TestCase("DTSTART:20301224T130000|DTEND:20301225T180000", "f:4: DTSTART is \"20301224T130000\"; the event must")]
     [TestCase($"{Christmas}||{Christmas}|SUMMARY:补班", "f:7: 2030-12-25 is listed as a day off and as a working day")]
     [TestCase($"{Christmas}|some words", "f:5: \"some words\" is no line of an ICS file")]
     [TestCase($"{Christmas}|BEGIN:VALARM", "f:6: END is \"VEVENT\"; must be VALARM")]
+    [TestCase("DTSTART:20300101|RRULE:FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30;COUNT=2", "f:5: RRULE is")]
+    [TestCase("DTSTART:20301128|RRULE:FREQ=YEARLY;BYDAY=4TH;COUNT=2", "f:5: RRULE is")]
     public void What_is_not_understood_is_refused_by_its_line(string events, string error) =>
-        Assert.That(new DaysFile(Calendar(events)).Errors.Single().In("f"), Does.StartWith(error));
+        Assert.That(DaysFileTests.Describe(new DaysFile(Calendar(events))), Does.StartWith(error));
 
-    [TestCase("Local Observance - A saint.", "Saint", "", "observances")]
-    [TestCase("Observance\\, Christian: A saint.", "Saint", "", "observances")]
-    [TestCase("State Holiday - A public holiday there.", "Founders", "", "only in some regions")]
-    [TestCase("Local Bank Holiday -", "Day off for Founders", "", "only in some regions")]
-    [TestCase("Common local holiday - A feast.", "Feast (BW\\, BY)", "", "only in some regions")]
-    [TestCase($"Statutory Holiday|{Uid}-qc", "Feast (Quebec)", "", "only in some regions")]
-    [TestCase($"|{Uid}-12-28-Feast@gov.uk", "Feast (substitute day)", " 12-28", null)]
-    [TestCase("Restricted Holiday - A feast.", "Feast", "", "optional")]
-    [TestCase("Part Day Holiday - From seven.", "Feast", "", "part of the day")]
-    [TestCase("Common Local Holiday - A feast.", "Feast (ENG\\, WAL\\, NIR)", " 12-28", "count as days off")]
-    [TestCase("Common local holiday - A feast.", "Feast (All except TI)", " 12-28", "count as days off")]
-    [TestCase("Government Holiday - A feast.", "Feast", " 12-28", "count as days off")]
-    [TestCase("National holiday - Once a half day and an observance", "Feast", " 12-28", null)]
-    [TestCase("State Holiday - A feast.", "off Feast", " 12-28", null)]
-    [TestCase("Working Day on Weekend - For a bridge.", "Feast", " 12-28+", null)]
-    public void The_label_in_a_description_decides(string description, string title, string day, string? warning)
+    [TestCase("Observance\\nTo hide observances\\, go to the settings", "Observance")]
+    [TestCase("Local Observance - A saint.", "Local Observance")]
+    [TestCase("Observance\\, Christian: A saint.", "Observance, Christian")]
+    public void The_beginning_of_a_description_is_a_kind(string description, string kind)
     {
-        var file = new DaysFile(Calendar($"{Christmas}||DTSTART:20301228|SUMMARY:{title}|DESCRIPTION:{description}"));
+        var file = new DaysFile(Calendar(
+            $"{Christmas}|SUMMARY:a|DESCRIPTION:Holiday||DTSTART:20301226|SUMMARY:b|DESCRIPTION:Holiday - Boxes."
+            + $"||DTSTART:20301228|SUMMARY:c|DESCRIPTION:{description}"));
 
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That(DaysFileTests.Describe(file), Is.EqualTo($"12-25{day}"));
-            Assert.That(file.Warnings.SingleOrDefault()?.Message, warning is null ? Is.Null : Does.Contain(warning));
-        }
+        Assert.That(
+            file.Groups.SelectMany(group => group.Kinds).Distinct(),
+            Is.EqualTo(["DESCRIPTION=Holiday", $"DESCRIPTION={kind}"]));
+    }
+
+    [Test]
+    public void Rules_share_one_limit()
+    {
+        var rules = Enumerable.Repeat("DTSTART:19000101|RRULE:FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30;COUNT=2", 1000);
+
+        var file = new DaysFile(Calendar(string.Join("||", rules)), new(2030, 1, 1));
+
+        Assert.That(file.Errors.Single().Message, Does.StartWith("has too many rules"));
     }
 
     [Test]
@@ -127,12 +130,9 @@ internal sealed class IcsFileTests
     }
 
     [Test]
-    public void Events_that_are_left_out_are_named()
-    {
-        var file = new DaysFile(Calendar($"{Christmas}||DTSTART:20301224|SUMMARY:Eve\\, late|CATEGORIES:Observance"));
-
-        Assert.That(file.Warnings.Single().Message, Does.EndWith("they are observances: Eve, late (line 6)"));
-    }
+    public void A_cancelled_event_is_named() => Assert.That(
+        new DaysFile(Calendar($"{Christmas}||DTSTART:20301224|STATUS:CANCELLED")).Warnings.Single().In("f"),
+        Does.StartWith("f:6: the event is left out"));
 
     [Test]
     public void A_line_can_be_folded_at_any_byte([Values("\r\n ", "\n\t")] string fold)

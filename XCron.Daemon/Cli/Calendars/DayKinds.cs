@@ -25,7 +25,7 @@ internal sealed class DayKinds(List<DayRow> rows)
         return Array.FindAll(columns, column => IsKind(column, mostValues));
     }
 
-    /// <summary>Whether the column has only a part of the date, the number of days, or the weekday in any language.</summary>
+    /// <summary>Whether the column has only a part of the date, in any language, or the number of days.</summary>
     public bool RepeatsDate(DayColumn column)
     {
         var values = CountValues(column);

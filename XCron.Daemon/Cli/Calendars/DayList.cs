@@ -3,7 +3,7 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;
 
-/// <summary>Reads lines with dates or ranges. Words belong to the date before them, or else to the whole line.</summary>
+/// <summary>Reads lines with dates or ranges. Words belong to the date before them, or else to the line.</summary>
 internal static partial class DayList
 {
     /// <summary>Two dates that are closer than this can be the ends of one holiday.</summary>

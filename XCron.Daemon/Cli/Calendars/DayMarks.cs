@@ -83,11 +83,11 @@ internal static partial class DayMarks
     [GeneratedRegex("[不无無][需用]?([调調]休|[补補]班)")]
     private static partial Regex NothingMoved();
 
-    /// <summary>A mark that is negated, withdrawn, or for a part of the day, and a sign of work that is no mark.</summary>
+    /// <summary>A mark that is negated, withdrawn, incomplete, or for a part of the day.</summary>
     [GeneratedRegex(@"[不非][放节節]?[假休]|取消|半[天日]|[上下]午|班|工作|交易|[补補](?!\p{L})")]
     private static partial Regex Limited();
 
-    /// <summary>Names both days of an exchange: the free weekday, and the weekend on which people work for it.</summary>
+    /// <summary>Names both days of an exchange: the free weekday, and the working weekend.</summary>
     [GeneratedRegex("[调調]休")]
     private static partial Regex Exchange();
 

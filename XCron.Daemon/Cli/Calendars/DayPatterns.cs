@@ -36,7 +36,8 @@ internal static class DayPatterns
         foreach (var ofGroup in matches.GroupBy(static match => match.Group.Rows))
         {
             var best = ofGroup.MaxBy(static match => match.Rank);
-            if (ofGroup.FirstOrDefault(one => one.Rank == best.Rank && one.Meaning != best.Meaning).Pattern is { } other)
+            var other = ofGroup.FirstOrDefault(one => one.Rank == best.Rank && one.Meaning != best.Meaning).Pattern;
+            if (other is not null)
             {
                 throw CommandException.Usage(
                     $"{Shown.Text(best.Pattern)} and {Shown.Text(other)} both match {Shown.Text(best.Group.Text)}; "
@@ -73,7 +74,7 @@ internal static class DayPatterns
             }
         }
 
-        throw CommandException.Usage($"no kind or text in the files matches {Shown.Text(pattern)}; nothing was changed");
+        throw CommandException.Usage($"no kind or text in the files matches {Shown.Text(pattern)}");
 
         bool Matches(DayGroup group, Target target) => target switch
         {

@@ -68,7 +68,8 @@ internal sealed class DayReview(Invocation cli, string path, DaysFile file)
 
     private string DatesOf(IEnumerable<DayGroup> groups)
     {
-        DateOnly[] dates = [.. groups.SelectMany(static one => one.Rows).SelectMany(file.WantedDates).Distinct().Order()];
+        DateOnly[] dates =
+            [.. groups.SelectMany(static one => one.Rows).SelectMany(file.WantedDates).Distinct().Order()];
         var shown = string.Join(", ", dates.Take(MaxShownDates).Select(static date => $"{date:O} {date:ddd}"));
         return dates.Length > MaxShownDates ? $"{shown} and {dates.Length - MaxShownDates} more" : shown;
     }

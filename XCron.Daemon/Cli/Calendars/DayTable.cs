@@ -49,7 +49,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
         return false;
     }
 
-    /// <summary>Reads rows that have their dates in one column, and a column without dates. Else returns false.</summary>
+    /// <summary>Returns false unless all rows have a date in one column, and another column has no dates.</summary>
     public static bool TryReadWithoutHeader(string[] lines, DaysFile file)
     {
         var line = Array.Find(lines, static line => WrittenDates.HasDate(line.Split('#')[0])) ?? "";
@@ -248,7 +248,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
         var weekday = Array.Find(row.Cells, cell => WrittenDates.WeekdayOf(cell) is { } day
             && day != days.First.DayOfWeek && day != days.Last.DayOfWeek);
         return weekday is null ? null
-            : $"{days.First:O} is a {days.First.DayOfWeek}, but its row says {Shown.Text(weekday)}; correct one of them";
+            : $"{days.First:O} is a {days.First.DayOfWeek}, but its row says {Shown.Text(weekday)}";
     }
 
     /// <summary>

@@ -231,7 +231,7 @@ internal sealed class DaysFile
         {
             Refuse(
                 WholeFile,
-                $"has no dates between {date:O} and {next:O}; correct the wrong year, or give both --from and --through");
+                $"has no dates between {date:O} and {next:O}; correct the year, or give both --from and --through");
         }
     }
 
@@ -241,7 +241,9 @@ internal sealed class DaysFile
         DateOnly[] dates = [.. Groups.Where(static group => group is { Mark: null, Choice: null, Kinds: [] })
             .SelectMany(static group => group.Rows).Where(static row => row.Days.Count == 1)
             .Select(static row => row.Days.First).Distinct().Order()];
-        if (dates.Chunk(WeekdaysOfQuarter).FirstOrDefault(LookLikeWorkingDays) is { } weekdays)
+        var quarters = Enumerable.Range(0, Math.Max(1, dates.Length - WeekdaysOfQuarter + 1))
+            .Select(start => dates[start..Math.Min(start + WeekdaysOfQuarter, dates.Length)]);
+        if (quarters.FirstOrDefault(LookLikeWorkingDays) is { } weekdays)
         {
             Refuse(
                 WholeFile,
@@ -250,7 +252,8 @@ internal sealed class DaysFile
         }
         else if (dates.Length > MaxDaysOffInRow && dates.Length == Listed?.Count)
         {
-            Refuse(WholeFile, "has a row for every day, but no column such as is_open. If all are off, give --off \"*\"");
+            Refuse(
+                WholeFile, "has a row for every day, but no column such as is_open. If all are off, give --off \"*\"");
         }
     }
 }

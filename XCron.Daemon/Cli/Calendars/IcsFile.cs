@@ -86,7 +86,7 @@ internal sealed partial class IcsFile
     private static int SequenceOf(IcsComponent source) =>
         int.TryParse(source["SEQUENCE"]?.Value, CultureInfo.InvariantCulture, out var sequence) ? sequence : 0;
 
-    /// <summary>Google has the kind of a day in the first line of the description, and Thunderbird before a dash.</summary>
+    /// <summary>Google has the kind in the first line of the description, and Thunderbird before a dash.</summary>
     private static string CellOf(IcsComponent source, string name) => name switch
     {
         "SUMMARY" => TitleOf(source),
@@ -122,7 +122,7 @@ internal sealed partial class IcsFile
             where !one.Dates.Repeats && KeyOf(one.Source).Date is null select one.Dates.ReadFirst().Days.First.Year];
         if (years.Count > 1 && _file.Rows.Exists(row =>
                 row.Days.First.Year > years.Max && row.Days.First.Month > 1 && _file.Wants(row.Days)))
-            _file.Warn(0, $"has only repeated events after {years.Max}; if holidays are missing, end it with --through");
+            _file.Warn(0, $"has only repeated events after {years.Max}; if holidays are missing, give --through");
 
         // DTEND should be the day after an event. If some events end at their start, the publisher may mean the last
         // day instead. The other events would then be read one day too short.

@@ -129,8 +129,9 @@ internal sealed partial class IcsRule
                 dates.Add(date);
         }
 
-        return _positions.Count == 0 ? dates
-            : [.. dates.Where((_, index) => _positions.Contains(index + 1) || _positions.Contains(index - dates.Count))];
+        if (_positions.Count == 0)
+            return dates;
+        return [.. dates.Where((_, at) => _positions.Contains(at + 1) || _positions.Contains(at - dates.Count))];
     }
 
     private bool Has(DateOnly date)
@@ -147,6 +148,7 @@ internal sealed partial class IcsRule
         var daysAfter = (countsInYear ? new DateOnly(date.Year, 12, 31).DayOfYear : monthDays) - daysBefore - 1;
         var weekday = (int)date.DayOfWeek;
         return _weekdays.Count == 0 || _weekdays.Contains((0, weekday))
-            || _weekdays.Contains((1 + (daysBefore / 7), weekday)) || _weekdays.Contains((-1 - (daysAfter / 7), weekday));
+            || _weekdays.Contains((1 + (daysBefore / 7), weekday))
+            || _weekdays.Contains((-1 - (daysAfter / 7), weekday));
     }
 }

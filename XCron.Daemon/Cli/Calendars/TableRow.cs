@@ -29,7 +29,8 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
         foreach (var row in reader)
         {
             // A cell can have several lines, but a forgotten quote must not swallow the next date.
-            var isOpen = row.Span.Count('"') % 2 == 1 || row.Span.ToString().Split('\n').Count(WrittenDates.HasDate) > 1;
+            var rowLines = row.Span.ToString().Split('\n');
+            var isOpen = row.Span.Count('"') % 2 == 1 || rowLines.Count(WrittenDates.HasDate) > 1;
             var error = isOpen ? "has a quote that is not closed in its row" : null;
             List<string> cells = [];
             for (var column = 0; column < row.ColCount && cells.Count <= DayColumn.MaxCount; column++)
@@ -43,7 +44,8 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
             if (cells.Count > DayColumn.MaxCount)
                 error = $"has too many columns; must have at most {DayColumn.MaxCount}";
             if (error is not null || cells.Exists(static cell => cell.Any(char.IsLetterOrDigit)))
-                rows.Add(new(index + row.LineNumberFrom, [.. cells], error));
+                rows.Add(new(index + 1, [.. cells], error));
+            index += rowLines.Length;
         }
 
         return rows;
