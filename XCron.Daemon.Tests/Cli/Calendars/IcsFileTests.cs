@@ -88,6 +88,22 @@ internal sealed class IcsFileTests
     }
 
     [Test]
+    public void A_long_title_is_not_copied_for_each_occurrence()
+    {
+        var text = Calendar(
+            $"{Christmas}|RRULE:FREQ=WEEKLY;COUNT=1000|DESCRIPTION:x|SUMMARY:{new string('a', 50_000)}");
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        var file = new DaysFile(text);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(GC.GetAllocatedBytesForCurrentThread() - before, Is.LessThan(20_000_000));
+            Assert.That(file.Groups.Single().Rows, Has.Length.EqualTo(1000));
+        }
+    }
+
+    [Test]
     public void Rules_share_one_limit()
     {
         var rules = Enumerable.Repeat("DTSTART:19000101|RRULE:FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30;COUNT=2", 1000);

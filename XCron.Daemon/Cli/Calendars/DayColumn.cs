@@ -36,6 +36,10 @@ internal sealed partial record DayColumn(int Index, string Name, ColumnRole Role
 {
     public const int MaxCount = 100;
 
+    private const int MaxNameChars = 40;
+
+    public string ShortName => Name.Length > MaxNameChars ? Name[..MaxNameChars] : Name;
+
     public bool IsDate => Role is ColumnRole.Date or ColumnRole.TradingDate;
 
     public bool IsFlag => Role is ColumnRole.IsOpen or ColumnRole.IsClosed or ColumnRole.IsHoliday;
@@ -93,7 +97,8 @@ internal sealed partial record DayColumn(int Index, string Name, ColumnRole Role
         + "|(是否)?(开市|开盘|交易日?|工作日|上班))"
         + "|(?<IsClosed>(is)?(closed?|off|offday|dayoff|rest|restday)|(是否)?(放假|休市|休息日?))"
         + "|(?<IsHoliday>(is)?(public|bank)?holiday(flag)?|(是否)?节?假日)"
-        + "|(?<Title>(holiday)?name|title|subject|summary|.*名称|节日|假期)|(?<Kind>(day|holiday)?type|kind|category)"
+        + "|(?<Title>(holiday)?name|title|subject|summary|.*名称|节日|假期)"
+        + "|(?<Kind>(day|holiday)?type|kind|category|类型|类别)"
         + "|(?<Region>exchange|market|country(code)?|region|state|division|jurisdiction|交易所|地区)"
         + "|(?<Ignored>id|index|no|序号|unnamed0|year|month|年份?|月份?|week|weekday|dayofweek|dow|星期几?|周几"
         + "|(pre|prev|previous|next)trad(e|ing)(date|day)|[上下]一个?交易日|(more)?information|url|link|source"

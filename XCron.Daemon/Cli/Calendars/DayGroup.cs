@@ -6,7 +6,7 @@ namespace XCron.Daemon.Cli.Calendars;
 /// <param name="Cells">In the order of <see cref="DaysFile.Columns"/>. The last ones can be missing.</param>
 internal sealed record DayRow(int Line, DaySpan Days, DayMeaning? Mark, string[] Cells)
 {
-    public string this[DayColumn column] => Cells.ElementAtOrDefault(column.Index) ?? "";
+    public string this[DayColumn column] => column.Index < Cells.Length ? Cells[column.Index] : "";
 }
 
 /// <summary>The rows of a file that have the same text and mark. A person sees and decides them together.</summary>
@@ -26,17 +26,20 @@ internal sealed record DayGroup(string[] Kinds, string Text, DayMeaning? Mark, D
             .Where(column => !sample.RepeatsDate(column))];
         var kinds = sample.FindIn(unread);
         DayColumn[] words = [.. unread.Except(kinds).Where(static column => column.IsShown)];
+
+        // The occurrences of an event share their cells, so their text is made only once.
+        var groups = rows.GroupBy(static row => (row.Cells, row.Mark))
+            .Select(same => new DayGroup(KindsOf(same.First()), TextOf(same.First()), same.Key.Mark, [.. same]));
         return
         [
-            .. from row in rows
-            let text = string.Join(", ", words.Select(column => row[column]).Where(static cell => cell != ""))
-            group (Row: row, Text: text) by (string.Join('\n', KindsOf(row)), text, row.Mark) into same
-            let first = same.First()
-            select new DayGroup(KindsOf(first.Row), first.Text, first.Row.Mark, [.. same.Select(one => one.Row)]),
+            .. groups.GroupBy(static one => (string.Join('\n', one.Kinds), one.Text, one.Mark))
+                .Select(static same => same.First() with { Rows = [.. same.SelectMany(static one => one.Rows)] }),
         ];
+
+        string TextOf(DayRow row) => string.Join(", ", words.Select(one => row[one]).Where(static cell => cell != ""));
 
         // An empty cell is a kind too, unless the row has a mark.
         string[] KindsOf(DayRow row) =>
-            [.. from one in kinds where row[one] != "" || row.Mark is null select $"{one.Name}={row[one]}"];
+            [.. from one in kinds where row[one] != "" || row.Mark is null select $"{one.ShortName}={row[one]}"];
     }
 }

@@ -19,6 +19,8 @@ internal sealed class DayKinds(List<DayRow> rows)
     private readonly DayRow[] _rows =
         [.. rows.Where(static row => row.Mark is null or DayMeaning.Off).DistinctBy(static row => row.Cells)];
 
+    private readonly Dictionary<int, int> _valueCounts = [];
+
     public DayColumn[] FindIn(DayColumn[] columns)
     {
         var mostValues = columns.Select(CountValues).DefaultIfEmpty().Max();
@@ -33,8 +35,8 @@ internal sealed class DayKinds(List<DayRow> rows)
             || IsNumber(static days => days.First.Year) || IsNumber(static days => days.Count)
             || StandsFor(static days => (int)days.First.DayOfWeek) || StandsFor(static days => days.First.Month);
 
-        bool IsNumber(Func<DaySpan, int> partOf) => rows.TrueForAll(row =>
-            int.TryParse(row[column], CultureInfo.InvariantCulture, out var number) && number == partOf(row.Days))
+        bool IsNumber(Func<DaySpan, int> partOf) => rows.TrueForAll(row => row[column].Length <= "2026".Length
+            && int.TryParse(row[column], CultureInfo.InvariantCulture, out var number) && number == partOf(row.Days))
             && (values > 1 || column.Name.ToUpperInvariant() is "DAY" or "日" || rows[0][column] != "1");
 
         // A few kinds can fall on different weekdays or into different months by chance.
@@ -46,7 +48,7 @@ internal sealed class DayKinds(List<DayRow> rows)
 
     /// <summary>People type one value in several ways, such as "Mon" and "MON.". A mark is no value.</summary>
     private static string ValueOf(DayRow row, DayColumn column) =>
-        DayMarks.Only(row[column]) is null ? row[column].TrimEnd('.').ToUpperInvariant() : "";
+        row[column] != "" && DayMarks.Only(row[column]) is null ? row[column].TrimEnd('.').ToUpperInvariant() : "";
 
     private bool IsKind(DayColumn column, int mostValues)
     {
@@ -64,7 +66,9 @@ internal sealed class DayKinds(List<DayRow> rows)
         return hasNames ? values <= FewValues && Recurs(column) : values <= FewValues || Recurs(column);
     }
 
-    private int CountValues(DayColumn column) => _rows.DistinctBy(row => ValueOf(row, column)).Count();
+    private int CountValues(DayColumn column) => _valueCounts.TryGetValue(column.Index, out var count)
+        ? count
+        : _valueCounts[column.Index] = _rows.DistinctBy(row => ValueOf(row, column)).Count();
 
     /// <summary>
     /// Whether more than a third of the rows have a value that comes back in another season. A few names do so too,

@@ -9,6 +9,9 @@ internal static partial class DayList
     /// <summary>Two dates that are closer than this can be the ends of one holiday.</summary>
     private const int MaxHolidayDays = 31;
 
+    /// <summary>The words before the first date are repeated for each date of the line.</summary>
+    private const int MaxLeadChars = 200;
+
     private static readonly char[] Separators = [.. " \t,;|、:\"'[]"];
 
     /// <param name="lines">After <see cref="WrittenDates.Plain"/>.</param>
@@ -53,7 +56,7 @@ internal static partial class DayList
 
         var lead = WordsOf(line[..found[0].Start]);
         var leadMark = MarkOf(lead, found[0].Days);
-        if (lead != "" && leadMark is null && !namesComeFirst)
+        if (lead.Length > MaxLeadChars || (lead != "" && leadMark is null && !namesComeFirst))
             return $"{Shown.Text(lead)} stands before the date; put the date first, or begin a remark with #";
         foreach (var (index, (days, _, end)) in found.Index())
         {

@@ -92,6 +92,6 @@ internal static partial class DayMarks
     private static partial Regex Exchange();
 
     /// <summary>These mean rest only without a mark of work, because the name of a working day can have them.</summary>
-    [GeneratedRegex("假[期日]|[周週]末|[双雙公]休")]
+    [GeneratedRegex("假[期日]|(?<!非)法定|[周週]末|[双雙公]休")]
     private static partial Regex Holiday();
 }

@@ -244,7 +244,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
     private static string? RefusalOf(TableRow row, DaySpan days, DayColumn[] flags)
     {
         if (Array.Find(flags, flag => flag.MeaningOf(row[flag.Index], days) is null) is { } wrong)
-            return $"{wrong.Name} is {Shown.Text(row[wrong.Index])}; must be 1 or 0, true or false, yes or no";
+            return $"{wrong.ShortName} is {Shown.Text(row[wrong.Index])}; must be 1 or 0, true or false, yes or no";
         var weekday = Array.Find(row.Cells, cell => WrittenDates.WeekdayOf(cell) is { } day
             && day != days.First.DayOfWeek && day != days.Last.DayOfWeek);
         return weekday is null ? null
