@@ -1,6 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -122,7 +123,7 @@ internal sealed class PlannedActionTests
         /// <summary>The runs that somebody else has retried or dismissed since the plan.</summary>
         public List<(string Name, long TimeMs)> Repaired { get; } = [];
 
-        private ITaskReader State => _cluster.Leader.Process!.State;
+        private SchedulerState State => _cluster.Leader.Process!.State;
 
         public static string FieldsOf((string Name, long TimeMs) run) =>
             FormattableString.Invariant($"\"name\":\"{run.Name}\",\"scheduled_time\":\"{run.TimeMs / 1000m:F3}\"");
