@@ -76,8 +76,11 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public TaskRecord? FindByName(string name) => _tasks.FindByName(name);
 
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic) =>
-        _tasks.CopyFrames(shard, after, frames, dueByMs, onlyPeriodic);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter) =>
+        _tasks.CopyFrames(shard, after, frames, filter);
+
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
+        _tasks.TryFindNamed(shard, after, filter, names, ids);
 
     public FrozenTasks Freeze() => _tasks.Freeze();
 

@@ -1,3 +1,6 @@
+using System.Text;
+using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
@@ -33,8 +36,10 @@ internal sealed class RandomCommandTests
                 secondResult.Data.Span.SequenceEqual(firstResult.Data.Span), Is.True, $"seed {seed}, command {i}");
             if (i == restoreAt)
                 second = await StateFixture.Restored(await StateFixture.SnapshotOf(second));
-            if (i % 500 == 0)
-                checker.CheckAgainst(first);
+            if (i % 500 != 0)
+                continue;
+            checker.CheckAgainst(first);
+            RequireThatScansMissNoMatch(second, $"seed {seed}, command {i}");
         }
 
         checker.CheckAgainst(first);
@@ -113,6 +118,32 @@ internal sealed class RandomCommandTests
 
         await over.CancelAsync();
         Assert.That(await Task.WhenAll(readers), Has.All.Positive);
+    }
+
+    private static void RequireThatScansMissNoMatch(SchedulerState state, string because)
+    {
+        TaskFilter[] filters =
+        [
+            .. TaskWords.StateFilters.Select(static one => new TaskFilter { State = one, Time = TimeProvider.System }),
+            .. state.Queues.All.Select(static queue => new TaskFilter { Queue = Encoding.UTF8.GetBytes(queue.Name) }),
+            new() { Queue = [] },
+            new() { HasFailed = true },
+        ];
+        foreach (var filter in filters)
+            Assert.That(Matches(filter.Scan(state), filter), Is.EqualTo(Matches(new(state), filter)), because);
+
+        static List<TaskId> Matches(TaskScan scan, TaskFilter filter)
+        {
+            using var _ = scan;
+            var found = new List<TaskId>();
+            while (scan.MoveNext())
+            {
+                if (filter.Matches(new TaskFrame(scan.Frame)))
+                    found.Add(TaskFrame.IdOf(scan.Frame));
+            }
+
+            return found;
+        }
     }
 
     private static long Read(SchedulerState state, int number, CancellationToken over)

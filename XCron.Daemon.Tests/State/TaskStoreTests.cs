@@ -123,13 +123,14 @@ internal sealed class TaskStoreTests
             index.Remove(new TaskId(id));
         RequireFound();
 
-        void Set(int id, bool isPeriodic) => index.Set(new TaskId(id), (uint)id, new ScanKeys(0, isPeriodic));
+        void Set(int id, bool isPeriodic) =>
+            index.Set(new TaskId(id), (uint)id, new ScanKeys(0, isPeriodic ? TaskTraits.Periodic : TaskTraits.None));
 
         void RequireFound()
         {
             var locations = new uint[2];
             var after = default(TaskId);
-            var count = index.CopyAfter(ref after, locations, long.MaxValue, onlyPeriodic: true);
+            var count = index.CopyAfter(ref after, locations, new() { Traits = TaskTraits.Periodic });
             Assert.That(locations[..count], Is.EqualTo((uint[])[(uint)periodicId]));
         }
     }
@@ -270,24 +271,24 @@ internal sealed class TaskStoreTests
             Assert.That(frozen.Tasks().SequenceEqual(expected), because);
 
         var dueSoon = expected.Where(static record => record.QueuedDueMs != 0 || record.NextDueMs is > 0 and < 2000);
-        Assert.That(ReadInPieces(store, long.MaxValue).SequenceEqual(expected), because);
-        Assert.That(ReadInPieces(store, dueByMs: 1000).SequenceEqual(dueSoon), because);
+        Assert.That(ReadInPieces(store, new()).SequenceEqual(expected), because);
+        Assert.That(ReadInPieces(store, new() { DueByMs = 1000 }).SequenceEqual(dueSoon), because);
         var periodic = expected.Where(static record => record.Definition.Type == TaskType.Periodic);
-        Assert.That(ReadInPieces(store, long.MaxValue, onlyPeriodic: true).SequenceEqual(periodic), because);
+        Assert.That(ReadInPieces(store, new() { Traits = TaskTraits.Periodic }).SequenceEqual(periodic), because);
         var live = expected.Sum(static record => (long)TaskFrame.ToBytes(record).Length);
         const int LeastOfShard = 20_000;
         Assert.That(store.Bytes, Is.LessThan((2 * live) + (ShardId.Count * LeastOfShard)), $"{because}: cleared");
     }
 
     /// <summary>The pieces hold no more than a few frames, and some none.</summary>
-    private static List<TaskRecord> ReadInPieces(TaskStore store, long dueByMs, bool onlyPeriodic = false)
+    private static List<TaskRecord> ReadInPieces(TaskStore store, ScanFilter filter)
     {
         var seen = new List<TaskRecord>();
         var piece = new byte[1000];
         for (var shard = 0; shard < ShardId.Count; shard++)
         {
             var last = default(TaskId);
-            for (int copied; (copied = store.CopyFrames(new ShardId(shard), last, piece, dueByMs, onlyPeriodic)) != 0;)
+            for (int copied; (copied = store.CopyFrames(new ShardId(shard), last, piece, filter)) != 0;)
             {
                 if (copied < 0)
                     piece = new byte[~copied];

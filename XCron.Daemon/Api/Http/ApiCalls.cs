@@ -292,7 +292,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(
                 ListFamiliesOperation.Parameters,
-                static scope => new ListFamiliesOperation(scope.State, scope.Parts.Runs)),
+                static scope => new ListFamiliesOperation(scope.State)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
         });

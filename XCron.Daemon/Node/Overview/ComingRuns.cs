@@ -51,6 +51,9 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         scan.DueByMs = query.UntilMs;
         while (scan.MoveNext())
         {
+            // Once the result is full, tasks that are due after its last run need not be read.
+            if (found.Last is { } last)
+                scan.DueByMs = -last.EndMs;
             var task = new TaskFrame(scan.Frame);
             if (!MayHaveRunsIn(query, task) || !Offer(found, query, task, task.NextDueMs))
                 continue;

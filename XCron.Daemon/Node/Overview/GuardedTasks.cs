@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
@@ -99,11 +100,11 @@ internal sealed class GuardedTasks(ITaskReader all, NamePrefix prefix) : ITaskRe
     /// If all copied tasks are hidden, this copies the next ones, because the result 0 would tell the caller that the
     /// shard has no more tasks. A negative result (the buffer is too small) is passed on.
     /// </summary>
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic)
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter)
     {
         while (true)
         {
-            var copied = all.CopyFrames(shard, after, frames, dueByMs, onlyPeriodic);
+            var copied = all.CopyFrames(shard, after, frames, filter);
             if (copied <= 0)
                 return copied;
 
@@ -125,6 +126,9 @@ internal sealed class GuardedTasks(ITaskReader all, NamePrefix prefix) : ITaskRe
                 return kept;
         }
     }
+
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
+        all.TryFindNamed(shard, after, filter, names.Within(NameRange.Of(Encoding.UTF8.GetBytes(prefix.Text))), ids);
 
     public FrozenTasks Freeze() => Refuse<FrozenTasks>();
 

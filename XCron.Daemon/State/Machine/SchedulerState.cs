@@ -169,8 +169,11 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public TaskRecord? FindByName(string name) => _tables.Tasks.FindByName(name);
 
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs, bool onlyPeriodic) =>
-        _tables.Tasks.CopyFrames(shard, after, frames, dueByMs, onlyPeriodic);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter) =>
+        _tables.Tasks.CopyFrames(shard, after, frames, filter);
+
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
+        _tables.Tasks.TryFindNamed(shard, after, filter, names, ids);
 
     public FrozenTasks Freeze() => _tables.Tasks.Freeze();
 

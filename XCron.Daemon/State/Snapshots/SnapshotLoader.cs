@@ -157,7 +157,7 @@ internal static class SnapshotLoader
 
             if (!queues.TryFind(frame.Definition, out var queue))
                 throw new InvalidDataException($"The queue of task {frame.Id} is not in the snapshot.");
-            result.Tasks.Add((queue, ScanKeys.Of(frame)));
+            result.Tasks.Add((queue, ScanKeys.Of(frame, queue)));
             result.HasNames |= name.Length > 0;
             tables.Sets.Add(frame.Id, frame.Definition);
 

@@ -1,15 +1,16 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
 /// Finds a task in its shard: it maps the task's id to the location of its frame in <see cref="FramePages"/>. It is a
 /// list sorted by id, cut into blocks so that an insert moves few entries. Ids usually rise, so a create appends to the
-/// last block, and each task needs 16 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
+/// last block, and each task needs 18 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Each entry also has the <see cref="ScanKeys"/> of its task. So the tasks that are due soon, and the periodic ones,
-/// are found without reading the other tasks.
+/// Each entry also has the <see cref="ScanKeys"/> of its task. So the tasks that are due soon, periodic, paused or in
+/// one queue are found without reading the other tasks.
 /// </remarks>
 internal sealed class LocationIndex
 {
@@ -51,8 +52,8 @@ internal sealed class LocationIndex
         if (!Unsafe.IsNullRef(ref entry))
         {
             var before = entry.Location;
-            if (changed.IsPeriodic && !entry.IsPeriodic)
-                _blocks[BlockOf(id)].MayHavePeriodic = true;
+            if ((changed.Traits & ~entry.Traits) != 0)
+                _blocks[BlockOf(id)].Traits |= changed.Traits;
             entry = changed;
             return before;
         }
@@ -96,25 +97,32 @@ internal sealed class LocationIndex
     }
 
     /// <summary>
-    /// Copies the locations of the next tasks after an id that may be due by a time, as many as fit. Advances the id to
-    /// the last copied task, and returns how many were copied.
+    /// Copies the locations of the next tasks after an id that pass a filter, as many as fit. Advances the id to the
+    /// last copied task, and returns how many were copied.
     /// </summary>
-    public int CopyAfter(ref TaskId after, Span<uint> locations, long dueByMs, bool onlyPeriodic)
+    public int CopyAfter(ref TaskId after, Span<uint> locations, in ScanFilter filter)
     {
-        var dueBySecond = dueByMs / 1000;
+        var (dueBySecond, traits, queue, lastId) =
+            (filter.DueByMs / 1000, filter.Traits, filter.Queue, filter.LastId.Value);
         var blockIndex = Math.Max(0, BlockOf(after));
         var position = _blocks.Count == 0 ? 0 : _blocks[blockIndex].Find(after);
         position = position < 0 ? ~position : position + 1;
         var copied = 0;
-        for (; blockIndex < _blocks.Count; blockIndex++, position = 0)
+        for (; blockIndex < _blocks.Count && _blocks[blockIndex].Entries[0].Id <= lastId; blockIndex++, position = 0)
         {
-            if (onlyPeriodic && !_blocks[blockIndex].MayHavePeriodic)
+            if ((_blocks[blockIndex].Traits & traits) != traits)
                 continue;
             var rest = _blocks[blockIndex].Entries.AsSpan(position, _blocks[blockIndex].Count - position);
             foreach (ref readonly var entry in rest)
             {
-                if (entry.DueSecond > dueBySecond || (onlyPeriodic && !entry.IsPeriodic))
+                if (entry.Id > lastId)
+                    return copied;
+                if (entry.DueSecond > dueBySecond || (entry.Traits & traits) != traits
+                    || (queue is not null && entry.Queue != queue))
+                {
                     continue;
+                }
+
                 locations[copied++] = entry.Location;
                 after = entry.Task;
                 if (copied == locations.Length)
@@ -124,6 +132,18 @@ internal sealed class LocationIndex
 
         return copied;
     }
+
+    /// <summary>Whether more than this many tasks after an id pass a filter.</summary>
+    public bool HasMore(int tasks, TaskId after, in ScanFilter filter)
+    {
+        Span<uint> locations = stackalloc uint[64];
+        while (tasks >= 0 && CopyAfter(ref after, locations, filter) is > 0 and var found)
+            tasks -= found;
+        return tasks < 0;
+    }
+
+    public IEnumerable<TaskId> Ids() =>
+        _blocks.SelectMany(static block => block.Entries.Take(block.Count), static (_, entry) => entry.Task);
 
     /// <summary>Returns all locations, sorted by task id.</summary>
     public uint[] ToArray()
@@ -231,28 +251,26 @@ internal sealed class LocationIndex
         _blocks.RemoveAt(blockIndex);
     }
 
-    /// <summary>Ids are not negative, so their sign can mark periodic tasks. An entry stays at 16 bytes.</summary>
+    [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private readonly struct Entry(TaskId task, uint location, ScanKeys keys)
     {
-        private const long PeriodicBit = long.MinValue;
-
-        private readonly long _idAndType = keys.IsPeriodic ? task.Value | PeriodicBit : task.Value;
+        public long Id { get; } = task.Value;
 
         public uint Location { get; init; } = location;
 
         public uint DueSecond { get; } = (uint)Math.Clamp(keys.EarliestRunMs / 1000, 0, uint.MaxValue);
 
-        public long Id => _idAndType & ~PeriodicBit;
+        public TaskTraits Traits { get; } = keys.Traits;
+
+        public byte Queue { get; } = keys.Queue;
 
         public TaskId Task => new(Id);
-
-        public bool IsPeriodic => (_idAndType & PeriodicBit) != 0;
     }
 
     private sealed class Block
     {
         private const int FirstEntries = 8;
-        private const int EntryBytes = 16;
+        private const int EntryBytes = 18;
 
         private Entry[] _entries = [];
 
@@ -260,8 +278,8 @@ internal sealed class LocationIndex
 
         public int Count { get; private set; }
 
-        /// <summary>False only if the block has no periodic task. It stays true when the last one has gone.</summary>
-        public bool MayHavePeriodic { get; set; }
+        /// <summary>The traits of all its tasks. A trait stays when the last task with it has gone.</summary>
+        public TaskTraits Traits { get; set; }
 
         public long Bytes => (long)_entries.Length * EntryBytes;
 
@@ -291,7 +309,7 @@ internal sealed class LocationIndex
             if (position < Count)
                 _entries.AsSpan(position, Count - position).CopyTo(_entries.AsSpan(position + 1));
             _entries[position] = entry;
-            MayHavePeriodic |= entry.IsPeriodic;
+            Traits |= entry.Traits;
             Count++;
             return grown;
         }
@@ -309,7 +327,7 @@ internal sealed class LocationIndex
             var grown = other.Reserve(other.Count + moved.Length);
             moved.CopyTo(other._entries.AsSpan(other.Count));
             other.Count += moved.Length;
-            other.MayHavePeriodic |= MayHavePeriodic;
+            other.Traits |= Traits;
             Count = position;
             return grown;
         }

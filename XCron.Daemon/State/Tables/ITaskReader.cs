@@ -24,11 +24,11 @@ internal interface ITaskReader : ITaskLookup
     /// Copies the frames of the next tasks in a shard after an id, in the order of ids, as many as fit. Returns the
     /// number of bytes, or 0 if there are no more tasks. If the next frame does not fit, returns the complement of its
     /// size. To read all tasks, continue after the last id of each call, see <see cref="TaskScan"/>.
-    /// Skips tasks that are due only after <paramref name="dueByMs"/>. It compares whole seconds, so with 06:00:00.100,
-    /// a task that is due at 06:00:00.900 is still copied.
     /// </summary>
-    int CopyFrames(
-        ShardId shard, TaskId after, Span<byte> frames, long dueByMs = long.MaxValue, bool onlyPeriodic = false);
+    int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter);
+
+    /// <inheritdoc cref="TaskStore.TryFindNamed"/>
+    bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids);
 
     /// <summary>All tasks as they are now. Needs memory only for tasks that change until it is disposed.</summary>
     FrozenTasks Freeze();

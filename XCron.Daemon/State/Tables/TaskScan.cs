@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Tables;
@@ -25,6 +26,10 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     private int _shard;
     private int _nextListed;
 
+    // The tasks of this shard in the range of names, if the scan reads only those. Null before that is decided.
+    private readonly List<TaskId> _named = [];
+    private bool? _readsNamed;
+
     // Offsets in the piece: where the current frame starts, where the next frame starts, and where the last frame ends.
     private int _start;
     private int _next;
@@ -34,11 +39,24 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     public TaskScan(ITaskReader tasks, TaskId[] only)
         : this(tasks) => _listed = only;
 
-    /// <summary>Tasks without a run until this time may be skipped. It can be lowered during the scan.</summary>
-    public long DueByMs { get; set; } = long.MaxValue;
+    /// <summary>Skips the other tasks, at next to no cost. It can be narrowed during the scan.</summary>
+    public ScanFilter Filter { get; set; } = new();
 
-    /// <summary>Skips the one-time tasks, at next to no cost. Not for tasks that were given as a list.</summary>
-    public bool OnlyPeriodic { get; init; }
+    /// <summary>Tasks with other names may be skipped. It can be narrowed during the scan.</summary>
+    public NameRange? Names { get; set; }
+
+    /// <inheritdoc cref="ScanFilter.DueByMs"/>
+    public long DueByMs
+    {
+        get => Filter.DueByMs;
+        set => Filter = Filter with { DueByMs = value };
+    }
+
+    public bool OnlyPeriodic
+    {
+        get => Filter.Traits.HasFlag(TaskTraits.Periodic);
+        init => Filter = value ? Filter with { Traits = Filter.Traits | TaskTraits.Periodic } : Filter;
+    }
 
     /// <summary>The frame of the current task. Valid until the next call.</summary>
     public ReadOnlySpan<byte> Frame => _piece.AsSpan(_start.._next);
@@ -58,6 +76,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     {
         _shard++;
         _last = _after;
+        _named.Clear();
+        _readsNamed = null;
+        _nextListed = 0;
         _pieceBytes = FirstBytes;
         _start = 0;
         _next = 0;
@@ -71,59 +92,59 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
         _piece = [];
     }
 
-    private bool Fill() => _listed is null ? FillFromShard() : FillFromList(_listed);
-
-    private bool FillFromList(TaskId[] only)
+    private bool Fill()
     {
-        while (_nextListed < only.Length)
-        {
-            // The store copies the tasks after an id. So the first frame is the listed task, unless that task is gone.
-            var id = only[_nextListed];
-            var copied = tasks.CopyFrames(
-                ShardId.Of(id), new TaskId(id.Value - 1), _piece.AsSpan(0, _pieceBytes));
-            if (copied < 0)
-            {
-                Grow(~copied);
-                continue;
-            }
+        if (_listed is not null)
+            return FillFromList(_listed);
 
-            _nextListed++;
-            if (copied == 0 || TaskFrame.IdOf(_piece) != id)
-                continue;
-            _start = 0;
-            _next = 0;
-            _end = TaskFrame.LengthOf(_piece);
-            return true;
+        // If a piece of this shard has been read, the next piece begins after its last task.
+        if (_end > 0)
+            _last = TaskFrame.IdOf(Frame);
+        for (; _shard < ShardId.Count; SkipShard())
+        {
+            var shard = new ShardId(_shard);
+            _readsNamed ??= TryFindNamed(shard);
+            if (_readsNamed.Value ? FillFromList(CollectionsMarshal.AsSpan(_named)) : FillFrom(shard, _last, Filter))
+                return true;
         }
 
         return false;
     }
 
-    private bool FillFromShard()
+    private bool TryFindNamed(ShardId shard)
     {
-        // If a piece of this shard has been read, the next piece begins after its last task.
-        if (_end > 0)
-            _last = TaskFrame.IdOf(Frame);
-        while (_shard < ShardId.Count)
-        {
-            var copied = tasks.CopyFrames(
-                new ShardId(_shard), _last, _piece.AsSpan(0, _pieceBytes), DueByMs, OnlyPeriodic);
-            if (copied > 0)
-            {
-                _start = 0;
-                _next = 0;
-                _end = copied;
-                _pieceBytes = Math.Min(_pieceBytes * 2, _piece.Length);
-                return true;
-            }
+        if (Names is not { } names || !tasks.TryFindNamed(shard, _after, Filter, names, _named))
+            return false;
+        _named.RemoveAll(id => id.Value <= _after.Value || id.Value > Filter.LastId.Value);
+        _named.Sort();
+        return true;
+    }
 
-            if (copied == 0)
-                SkipShard();
-            else
-                Grow(~copied);
+    private bool FillFromList(ReadOnlySpan<TaskId> ids)
+    {
+        while (_nextListed < ids.Length)
+        {
+            var id = ids[_nextListed++];
+            if (FillFrom(ShardId.Of(id), new TaskId(id.Value - 1), Filter with { LastId = id }))
+                return true;
         }
 
         return false;
+    }
+
+    private bool FillFrom(ShardId shard, TaskId last, in ScanFilter filter)
+    {
+        int copied;
+        while ((copied = tasks.CopyFrames(shard, last, _piece.AsSpan(0, _pieceBytes), filter)) < 0)
+            Grow(~copied);
+        if (copied == 0)
+            return false;
+
+        _start = 0;
+        _next = 0;
+        _end = copied;
+        _pieceBytes = Math.Min(_pieceBytes * 2, _piece.Length);
+        return true;
     }
 
     /// <summary>

@@ -23,7 +23,7 @@ internal static class FamilyWarnings
             return [];
 
         var missed = 0L;
-        using var scan = new TaskScan(tasks);
+        using var scan = new TaskScan(tasks) { Names = NameRange.OfPattern(family) };
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);

@@ -99,7 +99,7 @@ internal sealed class RunFailedOperation(
     {
         var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.Selector.BeginMs;
         var recent = recentRuns.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
-        using var scan = new TaskScan(state.Tasks);
+        using var scan = new TaskScan(state.Tasks) { Filter = new() { Traits = TaskTraits.Troubled } };
         while (scan.MoveNext())
         {
             if (new TaskFrame(scan.Frame).FailCount == 0 || !filter.MatchesSet(new TaskFrame(scan.Frame).Definition))

@@ -24,8 +24,7 @@ internal sealed record BulkRequest(Intent Intent, TaskFilter Filter)
 
     public Plan Plan => Intent.Plan;
 
-    public TaskScan Scan(ITaskReader tasks) =>
-        Only is null ? new(tasks) { OnlyPeriodic = Filter.IsOnlyPeriodic } : new(tasks, Only);
+    public TaskScan Scan(ITaskReader tasks) => Only is null ? Filter.Scan(tasks) : new(tasks, Only);
 
     /// <summary>A named task that is gone needs no change.</summary>
     public int CountGone(ITaskReader tasks) => Only?.Count(id => tasks.Find(id) is null) ?? 0;

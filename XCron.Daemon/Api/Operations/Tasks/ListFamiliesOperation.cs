@@ -14,16 +14,13 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// GET /xcron/listFamilies: counts the matching one-time tasks by family. A family is a name or a URL with * in place
 /// of each id, such as order/*/cancel. Each call reads the tasks, so that families cost nothing while nobody asks.
 /// </summary>
-internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recentRuns)
+internal sealed class ListFamiliesOperation(StateAccess state)
     : IQueryOperation<ListFamiliesOperation.Query, FamilyListResponse>
 {
     private const int MaxListed = 1000;
 
     /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
     private const int MaxCounted = 10 * MaxListed;
-
-    /// <summary>With more failing tasks, reading all tasks is faster than finding each.</summary>
-    private const int MaxFoundById = 50_000;
 
     private const string Since = "since";
     private const string Until = "until";
@@ -77,10 +74,8 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
         var tasks = 0L;
         var nowMs = state.NowMs;
 
-        // A query for failed tasks reads only those, if they are known and few enough. Any other query scans all tasks.
-        using var scan = query.Filter.HasFailed && recentRuns.ReadFailingTasks() is { Length: <= MaxFoundById } failing
-            ? new TaskScan(state.Tasks, Array.ConvertAll(failing, static one => one.Task))
-            : new TaskScan(state.Tasks) { DueByMs = query.UntilMs };
+        using var scan = query.Filter.Scan(state.Tasks);
+        scan.DueByMs = Math.Min(scan.DueByMs, query.UntilMs);
         while (scan.MoveNext())
         {
             aborted.ThrowIfCancellationRequested();

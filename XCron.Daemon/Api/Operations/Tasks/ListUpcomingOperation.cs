@@ -53,11 +53,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         var periodic = new PeriodicRows(state, request, sinceMs);
         var families = new FamilyRows(request, sinceMs);
 
-        using var scan = new TaskScan(state.Tasks)
-        {
-            DueByMs = request.Steps.ToMs,
-            OnlyPeriodic = request.Filter.IsOnlyPeriodic,
-        };
+        using var scan = request.Filter.Scan(state.Tasks);
+        scan.DueByMs = Math.Min(scan.DueByMs, request.Steps.ToMs);
         while (scan.MoveNext())
         {
             caller.Aborted.ThrowIfCancellationRequested();

@@ -4,7 +4,9 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Contract.Times;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -132,8 +134,13 @@ internal sealed record TaskFilter
     /// <summary>The clock, which is required to filter by state: a task that is due can count as waiting.</summary>
     public TimeProvider? Time { get; init; }
 
-    /// <summary>Whether no one-time task can match. Only periodic tasks have a calendar.</summary>
-    public bool IsOnlyPeriodic => Type == TaskType.Periodic || Calendar is not null;
+    /// <summary>The traits that all matching tasks have. Only periodic tasks have a calendar or a set.</summary>
+    private TaskTraits Traits =>
+        (Type == TaskType.Periodic || Calendar is not null || Set is not null ? TaskTraits.Periodic : TaskTraits.None)
+        | (State == "paused" || NeedsPause ? TaskTraits.Paused : TaskTraits.None)
+        | (HasFailed || State is "running" or "failed" or TaskWords.Retrying or TaskWords.Expired
+            ? TaskTraits.Troubled
+            : TaskTraits.None);
 
     private long NowMs => Time!.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -205,6 +212,18 @@ internal sealed record TaskFilter
         };
         return null;
     }
+
+    /// <summary>A scan of the tasks that may match. The caller still checks each of them.</summary>
+    public TaskScan Scan(ITaskReader tasks, TaskId after = default) => new(tasks, after)
+    {
+        Filter = new()
+        {
+            Traits = Traits,
+            Queue = Queue is null ? null : ScanKeys.HashOfQueue(Encoding.UTF8.GetString(Queue)),
+            DueByMs = State == TaskStates.Waiting ? NowMs : long.MaxValue,
+        },
+        Names = NamePrefix is null ? NameRange.OfPattern(Match ?? InFamily) : NameRange.Of(NamePrefix),
+    };
 
     public bool Matches(TaskRecord task) =>
         (State is null || HasState(task)) &&

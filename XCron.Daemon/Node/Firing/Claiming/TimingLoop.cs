@@ -244,7 +244,7 @@ internal sealed class TimingLoop(
     /// <summary>Reads the next tasks of a shard.</summary>
     private void LoadPiece(UnreadShards.Cursor cursor, long dueByMs, ref int loaded)
     {
-        var copied = tasks.CopyFrames(cursor.Shard, cursor.After, _frames, dueByMs);
+        var copied = tasks.CopyFrames(cursor.Shard, cursor.After, _frames, new ScanFilter { DueByMs = dueByMs });
         cursor.IsAtEnd = copied == 0;
 
         // A negative result is the complement of the size that the next frame needs.
