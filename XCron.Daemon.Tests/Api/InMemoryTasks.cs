@@ -57,7 +57,7 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public TargetWaits TargetWaits { get; } = new();
 
-    public QueueTable Queues { get; } = new();
+    public QueueTable Queues => _tasks.Queues;
 
     public TaskIndex Needs { get; } = TaskIndex.ByNeeds();
 

@@ -108,8 +108,12 @@ internal sealed class ListTasksOperation(
     private TaskPage Find(TaskSearch search, bool isPartial)
     {
         var started = state.Time.GetTimestamp();
-        if (search.Filter.HasFailed && recentRuns.ReadFailingTasks() is { } failing)
+        if (search is { Filter.HasFailed: true, Order: TaskOrder.LastFailure }
+            && recentRuns.ReadFailingTasks(search.Filter.Type) is { } failing)
+        {
             return search.ReadFailing(failing, isPartial ? HasTime : null);
+        }
+
         if (search.Order == TaskOrder.Id)
         {
             // A search for a part of a text has the time limit even without partial. The cursor continues it.

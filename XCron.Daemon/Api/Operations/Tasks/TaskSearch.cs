@@ -93,33 +93,24 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
             if (order == TaskOrder.NextRun && _first.Last is { } last)
                 scan.DueByMs = Math.Min(scan.DueByMs, last.Key);
             if (count % TasksPerClockCheck == 0 && hasTime is not null && !hasTime())
-            {
-                // In the order of ids, the next page can go on from here. Otherwise any unread task might belong on
-                // this page, so there is no cursor.
-                return isSorted && order == TaskOrder.Id
-                    ? Take(searchedTo: new TaskCursor(order, 0, default, task.Id))
-                    : TakeIncomplete();
-            }
+                return TakeIncomplete();
         }
 
         return Take();
     }
 
     /// <summary>
-    /// Checks only the failing tasks. If a service is down, they can be many. Sorting their ids is much cheaper than
-    /// reading all of them.
+    /// Finds a page of the failing tasks, by their last failure. If a service is down, they can be many. Sorting their
+    /// ids is much cheaper than reading all of them.
     /// </summary>
     public TaskPage ReadFailing(FailingTask[] failing, Func<bool>? hasTime)
     {
-        failing = Array.FindAll(failing, one => filter.Type is null || filter.Type == one.Type);
-        var isSorted = order is TaskOrder.Id or TaskOrder.LastFailure;
-        var keys = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, Id: one.Task.Value));
-        if (isSorted && after is { } cursor)
+        var keys = Array.ConvertAll(failing, static one => (Key: -one.LastMs, Id: one.Task.Value));
+        if (after is { } cursor)
             keys = Array.FindAll(keys, key => key.CompareTo((cursor.Key, cursor.Id.Value)) > 0);
-        if (isSorted)
-            Array.Sort(keys);
+        Array.Sort(keys);
         using var scan = new TaskScan(tasks, Array.ConvertAll(keys, static key => new TaskId(key.Id)));
-        return Read(scan, hasTime, isSorted);
+        return Read(scan, hasTime, isSorted: true);
     }
 
     /// <summary>
@@ -193,6 +184,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         return true;
     }
 
+    /// <summary>Any unread task might belong on this page, so it has no cursor.</summary>
     private TaskPage TakeIncomplete() => Take() with { Next = null, IsComplete = false };
 
     /// <summary>Returns as many tasks as fit on a page.</summary>
