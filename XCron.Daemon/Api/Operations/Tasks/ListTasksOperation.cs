@@ -1,17 +1,12 @@
 using System.Text;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
-using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
