@@ -72,6 +72,56 @@ internal sealed class TargetSlotsTests
     }
 
     [Test]
+    public void A_callback_costs_the_same_however_many_targets_wait([Values(500, 5000)] int hosts, [Values] bool queue)
+    {
+        const int Callbacks = 200;
+        var slots = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 1000), _endpoints);
+        for (var id = 1; id <= hosts; id++)
+            slots.Add(Ticket(id, $"host{id}"));
+        var inFlight = TakeAll(slots);
+        var turnsBefore = slots.Turns;
+
+        List<long> served = [];
+        foreach (var done in inFlight.Take(Callbacks))
+        {
+            slots.Done(done.Target, done.Ticket);
+            served.AddRange(TakeAll(slots).Select(taken => taken.Id));
+            if (!queue)
+                continue;
+            slots.Add(Ticket(9999, "queued") with { QueueSlots = 10 });
+            var queued = TakeAll(slots).Single();
+            slots.Done(queued.Target, queued.Ticket);
+        }
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(slots.Turns - turnsBefore, Is.EqualTo(queue ? 2 * Callbacks : Callbacks));
+            Assert.That(served, Is.EqualTo(Enumerable.Range(257, Callbacks)));
+        }
+    }
+
+    [Test]
+    public void Targets_take_turns_at_the_further_slots_and_the_others_keep_their_order()
+    {
+        var slots = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 1000), _endpoints);
+        for (var id = 1001; id <= 1257; id++)
+            slots.Add(Ticket(id, $"host{id}"));
+        var first = TakeAll(slots)[0];
+        foreach (var id in TurnByTurn)
+            slots.Add(Ticket(id, id < 10 ? "a" : "b") with { QueueSlots = 10 });
+        slots.Add(Ticket(2000, "late"));
+
+        var queued = TakeAll(slots);
+        slots.Done(first.Target, first.Ticket);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(queued.Select(taken => taken.Id), Is.EqualTo(TurnByTurn));
+            Assert.That(TakeAll(slots).Single().Id, Is.EqualTo(1257));
+        }
+    }
+
+    [Test]
     [Category("Slow")]
     public void Nothing_is_lost_or_kept_under_random_use([Range(1, 5)] int seed)
     {

@@ -21,6 +21,9 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
     public int Waiting { get; private set; }
 
+    /// <summary>The waiting attempts that are in a queue with a max_concurrent.</summary>
+    public int WaitingQueued { get; private set; }
+
     public int InFlight { get; private set; }
 
     /// <summary>
@@ -31,8 +34,11 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     /// <summary>How many may be in flight. It follows the largest queue that has attempts here.</summary>
     public int Slots { get; private set; }
 
-    /// <summary>Whether it is in the ring of targets that can be served.</summary>
-    public bool IsInRing { get; set; }
+    /// <summary>Its node for the ring of targets that can be served.</summary>
+    public LinkedListNode<CallbackTarget> Turn => field ??= new(this);
+
+    /// <summary>Its node for the ring of targets that can use a further slot for queues.</summary>
+    public LinkedListNode<CallbackTarget> QueuedTurn => field ??= new(this);
 
     public void Add(in AttemptTicket ticket)
     {
@@ -44,7 +50,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         }
 
         lane.Waiting.Enqueue(ticket with { Arrival = unchecked(++_arrivals) });
-        Waiting++;
+        CountWaiting(lane, 1);
     }
 
     /// <summary>Copies the oldest waiting attempt of each lane to the list. They go on waiting.</summary>
@@ -78,7 +84,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
             Request = endpoints.Begin(next.Lane, Slots),
             HasQueueSlot = hasQueueSlot && next.QueueSlots > 0,
         };
-        Waiting--;
+        CountWaiting(next, -1);
         CountInFlight(next, ticket, 1);
         if (_lanes[^1] != next)
         {
@@ -159,6 +165,12 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
             && unchecked(retry.Arrival - first.Waiting.Peek().Arrival) > 0;
     }
 
+    private void CountWaiting(LaneAttempts attempts, int change)
+    {
+        Waiting += change;
+        WaitingQueued += attempts.QueueSlots > 0 ? change : 0;
+    }
+
     private void CountInFlight(LaneAttempts attempts, in AttemptTicket ticket, int change)
     {
         InFlight += change;
@@ -177,7 +189,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
     private void Shed(LaneAttempts attempts, int kept, List<AttemptTicket> tickets)
     {
-        for (; attempts.Waiting.Count > kept; Waiting--)
+        for (; attempts.Waiting.Count > kept; CountWaiting(attempts, -1))
             tickets.Add(attempts.Waiting.Dequeue());
     }
 

@@ -20,7 +20,11 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
     // The targets in the order of their turns. Invariant: each target that has waiting attempts, and fewer in flight
     // than its own limit (Slots), is here once. A target whose limit has fallen since it entered can be here too.
-    private readonly Queue<CallbackTarget> _ring = new();
+    private readonly LinkedList<CallbackTarget> _ring = new();
+
+    // Those targets of the ring that have waiting attempts of a queue with a max_concurrent. While the node's own
+    // slots are all taken, only they get turns, however many others wait.
+    private readonly LinkedList<CallbackTarget> _queuedRing = new();
 
     // The attempts in flight that have moved to a further slot.
     private readonly HashSet<AttemptTicket> _slow = [];
@@ -34,6 +38,9 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     public int InFlight { get; private set; }
 
     public int Targets => _targets.Count;
+
+    /// <summary>How often a target was offered a slot. It measures the work of <see cref="TryTake"/>.</summary>
+    public long Turns { get; private set; }
 
     /// <summary>
     /// Retries that were claimed before their endpoint began to hang. They would wait here for minutes, and miss their
@@ -67,11 +74,13 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     {
         var hasQueueSlot = limits.ForQueues > 0 && _freeFurther > 0;
         var hasFreeSlot = _free > 0 || hasQueueSlot;
-        for (var unvisited = hasFreeSlot ? _ring.Count : 0; unvisited > 0; unvisited--)
+        var ring = _free > 0 ? _ring : _queuedRing;
+        for (var unvisited = hasFreeSlot ? ring.Count : 0; unvisited > 0; unvisited--)
         {
-            target = _ring.Dequeue();
-            Debug.Assert(target is { IsInRing: true, Waiting: > 0 });
-            target.IsInRing = false;
+            target = ring.First!.Value;
+            Debug.Assert(target.Waiting > 0);
+            LeaveRing(target);
+            Turns++;
 
             // Its first attempt may take any free slot. For more, it must hold fewer than are free, not counting the
             // reserved quarter (Kept). "Own" slots are those of the node, as opposed to the further slots for queues.
@@ -97,9 +106,8 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     /// <summary>Removes and returns all attempts without a slot.</summary>
     public void TakeWaiting(List<AttemptTicket> tickets)
     {
-        foreach (var target in _ring)
-            target.IsInRing = false;
         _ring.Clear();
+        _queuedRing.Clear();
         Waiting = 0;
         foreach (var target in _targets.Values.ToArray())
         {
@@ -156,9 +164,16 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
     private void EnterRing(CallbackTarget target)
     {
-        if (target.IsInRing || target.Waiting == 0 || target.InFlight >= target.Slots)
-            return;
-        target.IsInRing = true;
-        _ring.Enqueue(target);
+        if (target.Turn.List is null && target.Waiting > 0 && target.InFlight < target.Slots)
+            _ring.AddLast(target.Turn);
+        if (target is { Turn.List: not null, WaitingQueued: > 0, QueuedTurn.List: null })
+            _queuedRing.AddLast(target.QueuedTurn);
+    }
+
+    private void LeaveRing(CallbackTarget target)
+    {
+        _ring.Remove(target.Turn);
+        if (target.QueuedTurn.List is not null)
+            _queuedRing.Remove(target.QueuedTurn);
     }
 }
