@@ -27,4 +27,7 @@ internal static class ApiLimits
 
     /// <summary>In one apply.</summary>
     public const int MaxApplyTasks = 2000;
+
+    /// <summary>The request of an apply.</summary>
+    public const int MaxApplyBytes = 4 * 1024 * 1024;
 }

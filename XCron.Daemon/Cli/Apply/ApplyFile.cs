@@ -13,12 +13,12 @@ namespace XCron.Daemon.Cli.Apply;
 internal sealed partial class ApplyFile
 {
     /// <summary>Twice the largest request, which leaves room for comments and indentation.</summary>
-    private const int MaxBytes = 8 * 1024 * 1024;
+    public const int MaxBytes = 8 * 1024 * 1024;
 
     private const int MaxJsonValues = 400_000;
 
     /// <summary>For all uses of variables together. No request can have more.</summary>
-    private const int MaxVariableCharacters = 4 * 1024 * 1024;
+    private const int MaxVariableCharacters = ApiLimits.MaxApplyBytes;
 
     /// <summary>Of a name in a message.</summary>
     private const int MaxShownCharacters = 256;

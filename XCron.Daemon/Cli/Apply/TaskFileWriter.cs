@@ -13,9 +13,15 @@ namespace XCron.Daemon.Cli.Apply;
 /// xcron list --toml: writes tasks as a file for apply, with their queues and calendars. Each field has a line of its
 /// own, so that diffs in git are small. Whatever the file cannot say is named in a warning.
 /// </summary>
-internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
+/// <remarks>
+/// The top of the file depends on all tasks, so their callbacks and then their texts wait in a <see cref="Spool"/>.
+/// </remarks>
+internal sealed class TaskFileWriter(Invocation cli, bool withSecrets) : IDisposable
 {
     private const int DatesInLine = 5;
+
+    /// <summary>A page is in memory several times over, and each of its tasks can have a large body.</summary>
+    private const string PageTasks = "25";
 
     /// <summary>Any other header can be a secret.</summary>
     private static readonly HashSet<string> PublicHeaders = new(StringComparer.OrdinalIgnoreCase)
@@ -26,11 +32,20 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
 
     private static readonly HashSet<(string Path, string Json)> Defaults = ReadDefaults();
 
+    // It has room for the callbacks and the text of a file that apply takes, so such a file needs no disk.
+    private readonly Spool _spool = new(maxMemoryBytes: 2 * ApplyFile.MaxBytes);
+    private readonly Dictionary<string, Func<ReadOnlyMemory<byte>>> _callbacks = [];
+
+    // The text below the head is that of the pieces, followed by the items that are in no piece yet.
+    private readonly List<Func<ReadOnlyMemory<byte>>> _pieces = [];
     private readonly StringBuilder _items = new();
 
     // Tasks that share a secret share its variable.
     private readonly OrderedDictionary<(string Header, string Value), (string Name, string FirstTask)> _variables = [];
     private readonly HashSet<string> _variableNames = [];
+
+    private long _pieceBytes;
+    private bool _arePiecesAscii = true;
 
     /// <param name="filters">The filters of listTasks.</param>
     public async Task WriteAsync(List<(string Name, string? Value)> filters)
@@ -38,7 +53,7 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         // In the API, type 1 is periodic, and type 2 is one-time.
         if (filters.Contains(("type", "2")))
             throw CommandException.Usage("apply takes only periodic tasks; leave out --type once");
-        var listed = await ListAsync(filters, type: "1", int.MaxValue);
+        var listed = await ListPeriodicAsync(filters);
         TaskResponse[] named = [.. listed.Where(IsNamed).OrderBy(static task => task.Label, StringComparer.Ordinal)];
         var set = SetOf(named);
         var tasks = await new ListedTasks(cli).ChooseAsync(named);
@@ -46,22 +61,29 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         await AddQueuesAsync(UsedBy(tasks, "queue"));
         var pausedByFile = await FindPausedByFileAsync(tasks);
         foreach (var task in tasks)
+        {
+            cli.Interrupt.ThrowIfCancellationRequested();
             AddTask(task, pausedByFile.Contains(task.TaskId));
-        cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(EncodingCheck.AddTo(Head(set, tasks) + _items)));
+            EndPiece();
+        }
 
-        if (!filters.Contains(("type", "1")) && await ListAsync(filters, type: "2", limit: 1) is not [])
+        var head = Head(set, tasks);
+        if (!_arePiecesAscii || !Ascii.IsValid(head))
+            head = EncodingCheck.Line + head;
+        cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(head));
+        foreach (var read in _pieces)
+            cli.Terminal.WriteRaw(read().Span);
+
+        var oneTime = cli.Api.ListTasks([.. filters, ("type", "2")], limit: 1);
+        if (!filters.Contains(("type", "1")) && await oneTime.ReadAsync().AnyAsync(cli.Interrupt))
             cli.Terminal.Warn("apply takes only periodic tasks, so the file lacks the one-time tasks");
         ListedTasks.Warn(cli, "apply needs a name, so the file lacks these tasks", listed.Where(one => !IsNamed(one)));
         ListedTasks.Warn(
             cli,
             "the file does not say that these tasks are paused",
             tasks.Where(task => task.Paused && !pausedByFile.Contains(task.TaskId)));
-        if (tasks.Length > ApiLimits.MaxApplyTasks)
-        {
-            cli.Terminal.Warn(
-                $"apply takes at most {ApiLimits.MaxApplyTasks} tasks; write several files with --prefix");
-        }
-
+        if (FindExceededLimit(head, tasks.Length) is { } limit)
+            cli.Terminal.Warn($"{limit}; write several files with --prefix");
         if (_variables.Count > 0)
         {
             cli.Terminal.Warn(
@@ -69,6 +91,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
                 + (withSecrets ? "; your key may not read headers" : ", or use --secrets to write the values"));
         }
     }
+
+    public void Dispose() => _spool.Dispose();
 
     private static bool IsNamed(TaskResponse task) => task.Options.ContainsKey("name");
 
@@ -136,9 +160,46 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             ? value.EnumerateObject().SelectMany(field => Flatten($"{path}.{TomlText.Key(field.Name)}", field.Value))
             : [(path, value)];
 
-    private ValueTask<List<TaskResponse>> ListAsync(List<(string, string?)> filters, string type, int limit) =>
-        cli.Api.ListTasks([.. filters.Union([("type", type)])], limit).ReadAsync().Select(static task => task.Data)
-            .ToListAsync(cli.Interrupt);
+    /// <summary>Returns the tasks without their callbacks, which go to the spool.</summary>
+    private async Task<List<TaskResponse>> ListPeriodicAsync(List<(string, string?)> filters)
+    {
+        List<TaskResponse> tasks = [];
+        string? cursor = null;
+        do
+        {
+            var request = ApiRequest.Get(
+                "listTasks", [.. filters.Union([("type", "1")]), ("limit", PageTasks), ("cursor", cursor)]);
+            var page = (await cli.Api.SendAsync<TaskListResponse>(request)).Data;
+            foreach (var task in page.Tasks)
+            {
+                _callbacks[task.TaskId] = _spool.Keep(task.Options["callback"].Utf8);
+                task.Options.Remove("callback");
+                tasks.Add(task);
+            }
+
+            cursor = page.NextCursor;
+        }
+        while (cursor is not null);
+        return tasks;
+    }
+
+    /// <summary>Says why the file is too much for apply, or returns null. It reads the file as apply would.</summary>
+    private string? FindExceededLimit(string head, int tasks)
+    {
+        if (tasks > ApiLimits.MaxApplyTasks)
+            return $"apply takes at most {ApiLimits.MaxApplyTasks} tasks";
+        if (_pieceBytes > ApplyFile.MaxBytes)
+            return $"apply takes a file of at most {ApplyFile.MaxBytes >> 20} MiB";
+
+        var text = head + string.Concat(_pieces.Select(static read => Encoding.UTF8.GetString(read().Span)));
+        var values = _variables.ToDictionary(static one => one.Value.Name, static one => one.Key.Value);
+        var file = new ApplyFile("", text, values.GetValueOrDefault);
+        if (!file.IsReadable)
+            return $"apply will refuse the file, which {file.Errors[0].Message}";
+        return file.ToRequest().Length > ApiLimits.MaxApplyBytes
+            ? $"apply takes at most {ApiLimits.MaxApplyBytes >> 20} MiB of tasks"
+            : null;
+    }
 
     /// <summary>
     /// Returns the ids of the tasks that an apply has paused. A file without "paused = true" would resume them. Only
@@ -235,11 +296,10 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         Add("format", TomlText.Text(task.Format));
         Add("paused", isPaused ? "true" : null);
 
-        // The fields of the callback come last, because false sorts before true.
+        var callback = KeyValuePair.Create("callback", new RawJson(_callbacks[task.TaskId]()));
         var fields =
-            from option in task.Options
+            from option in task.Options.Append(callback)
             where option.Key is not ("name" or "title" or "set")
-            orderby option.Key == "callback"
             from field in Flatten(option.Key, option.Value.Parse())
             where !IsDefault(task, KeyOf(field))
             select field;
@@ -285,6 +345,15 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         }
 
         return $"\"${{{variable.Name}}}\"";
+    }
+
+    private void EndPiece()
+    {
+        var piece = Encoding.UTF8.GetBytes(_items.ToString());
+        _items.Clear();
+        _pieces.Add(_spool.Keep(piece));
+        _pieceBytes += piece.Length;
+        _arePiecesAscii &= Ascii.IsValid(piece);
     }
 
     private void Begin(string kind, string name) => Add($"\n[[{kind}]]\nname", TomlText.Text(name));

@@ -43,7 +43,8 @@ internal static class ListCommand
         {
             if (cli.IsJson || cli.Get(Limit) is not null || cli.Get(Order) is not null)
                 throw CommandException.Usage("--toml writes all matching tasks; leave out --json, --limit and --order");
-            await new TaskFileWriter(cli, cli.Get(Secrets)).WriteAsync(filters);
+            using var writer = new TaskFileWriter(cli, cli.Get(Secrets));
+            await writer.WriteAsync(filters);
             return ExitCode.Ok;
         }
 

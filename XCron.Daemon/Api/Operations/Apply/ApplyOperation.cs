@@ -28,7 +28,7 @@ internal sealed class ApplyOperation(
     /// <summary>
     /// The limit for the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
     /// </summary>
-    private static readonly int MaxBytes = new RaftOptions().MaxEntryBytes;
+    private const int MaxBytes = ApiLimits.MaxApplyBytes;
 
     private static readonly ApiError TooLarge = new(ApiCode.TooLarge, ApplyRefusals.TooLarge(MaxBytes));
 
