@@ -30,6 +30,10 @@ internal sealed class SqliteDatabase : IDisposable
         raw.sqlite3_busy_timeout(_connection, BusyMs);
     }
 
+    /// <summary>How many instructions SQLite has run for the prepared statements. It measures their work.</summary>
+    public long Steps =>
+        _statements.Values.Sum(static one => (long)raw.sqlite3_stmt_status(one, raw.SQLITE_STMTSTATUS_VM_STEP, 0));
+
     public void Execute(string sql) => Check(raw.sqlite3_exec(_connection, sql));
 
     /// <summary>Returns whether it has worked.</summary>

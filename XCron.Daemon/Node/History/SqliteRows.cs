@@ -34,10 +34,11 @@ internal static class SqliteRows
         """;
 
     /// <summary>Built at once, an index costs a fraction of what it costs row by row.</summary>
-    public const string Indexes = """
+    public const string Indexes = $"""
         CREATE INDEX IF NOT EXISTS by_name ON rows (name_hash) WHERE name_hash IS NOT NULL;
         CREATE INDEX IF NOT EXISTS by_task ON rows (task_id);
         CREATE INDEX IF NOT EXISTS by_status ON rows (status) WHERE status > 1;
+        {SqliteNameOrder.Schema}
         """;
 
     private const int Fields = HistoryRow.NoteFieldNumber;
@@ -96,7 +97,7 @@ internal static class SqliteRows
         [
             ("n > ?", [query.After <= file.Span.After ? first - 1 : NumberUpTo(database, query.After, first, last)]),
             ("n <= ?", [query.Until >= file.Span.Until ? last : NumberUpTo(database, query.Until, first, last)]),
-            .. ConditionsOf(query),
+            .. ConditionsOf(database, file, query),
         ];
         var where = string.Join(" AND ", conditions.Select(static one => one.Sql));
         var select = database.Prepare(
@@ -109,7 +110,8 @@ internal static class SqliteRows
     /// The conditions may select too many rows, because the caller checks each with <see cref="HistoryQuery.Matches"/>.
     /// A % or _ in the text of a user is never a wildcard.
     /// </summary>
-    private static IEnumerable<(string Sql, object[] Values)> ConditionsOf(HistoryQuery query)
+    private static IEnumerable<(string Sql, object[] Values)> ConditionsOf(
+        SqliteDatabase database, HistoryFile file, HistoryQuery query)
     {
         object hash = (long)RowBuffer.HashOf(Encoding.UTF8.GetBytes(query.Name));
         var isOfOneTask = query is not { TaskId: 0, Name: "" };
@@ -123,11 +125,9 @@ internal static class SqliteRows
 
         // SQLite uses the partial index by_status only if the query repeats its condition, "status > 1". A unary +
         // keeps it from using that index, because the index of one task is better.
+        var isByStatus = query.Status > HistoryStatus.Ok && !isOfOneTask;
         if (query.Status != HistoryStatus.Unspecified)
-        {
-            var isIndexed = query.Status != HistoryStatus.Ok && !isOfOneTask;
-            yield return (isIndexed ? "status = ? AND status > 1" : "+status = ?", [(long)query.Status]);
-        }
+            yield return (isByStatus ? "status = ? AND status > 1" : "+status = ?", [(long)query.Status]);
 
         if (query.Run != 0)
             yield return ("run = ?", [query.Run]);
@@ -153,13 +153,21 @@ internal static class SqliteRows
                 [$"%{Literal(query.Part).Replace('*', '%')}%"]);
         }
 
+        var patternPrefix = (query.Match ?? query.Family)?.Split('*')[0] ?? "";
         (string Column, string Prefix)[] prefixes =
         [
             ("name", query.NamePrefix), ("name", query.Team), ("url", query.UrlPrefix),
-            ("coalesce(name, url)", (query.Match ?? query.Family)?.Split('*')[0] ?? ""),
+            ("coalesce(name, url)", patternPrefix),
         ];
         foreach (var (column, prefix) in prefixes.Where(static one => one.Prefix.Length > 0))
             yield return ($"{column} BETWEEN ? AND ?", [prefix, prefix + "\U0010FFFF"]);
+
+        // A search uses only one index.
+        if (isOfOneTask || isByStatus)
+            yield break;
+        var longest = new[] { query.NamePrefix, query.Team, patternPrefix }.MaxBy(static prefix => prefix.Length)!;
+        if (SqliteNameOrder.FindCondition(database, file.Rows, wantedType, longest) is { } indexed)
+            yield return (indexed, []);
     }
 
     private static string Literal(string text) =>
