@@ -286,6 +286,35 @@ internal sealed class ApiClientTests
         Assert.That(_asked, Is.EqualTo(new[] { $"Basic {Convert.ToBase64String("me:p@ss"u8)}", "well" }));
     }
 
+    [Test]
+    public async Task A_task_whose_next_run_moves_to_a_later_page_is_listed_once()
+    {
+        using var api = Connect("well");
+
+        var tasks = await api.ListTasks([("order", "next_run")]).ReadAsync().ToListAsync();
+
+        Assert.That(tasks.Select(static task => task.Data.TaskId), Is.EqualTo(new[] { "1", "2", "3" }));
+    }
+
+    /// <summary>The task 1 is on both pages.</summary>
+    private static Task ListTasksAsync(HttpContext context, Guid id)
+    {
+        var isFirst = !context.Request.Query.ContainsKey("cursor");
+        var tasks = (isFirst ? "12" : "31").Select(static task =>
+            $$"""
+            {"task_id": "{{task}}", "type": 1, "format": "* * * * *", "state": "scheduled", "create_time": "1",
+             "next_run_time": null, "run_count": 0, "fail_count": 0, "last_run": null, "owner": null, "runs": [],
+             "description": "", "recent": []}
+            """);
+        context.Response.ContentType = "application/json";
+        return context.Response.WriteAsync(
+            $$"""
+            {"uuid": "{{id}}", "code": 0, "message": "",
+             "data": {"tasks": [{{string.Join(',', tasks)}}], "next_cursor": {{(isFirst ? "\"next\"" : "null")}} } }
+            """,
+            context.RequestAborted);
+    }
+
     /// <summary>The clock stands still afterwards, so the next node has all the time that it needs.</summary>
     private static async Task PassUntilAsync(ManualClock clock, Func<bool> isOver) => await Eventually.HoldsAsync(
         () =>
@@ -326,6 +355,12 @@ internal sealed class ApiClientTests
     private async Task RespondAsync(HttpContext context)
     {
         var (path, id) = (context.Request.Path.Value!.Split('/'), Guid.NewGuid());
+        if (context.Request.Query.ContainsKey("order"))
+        {
+            await ListTasksAsync(context, id);
+            return;
+        }
+
         if (path[^1] is "queryTask" or "listRuns")
         {
             await ShowTaskAsync(context, id);

@@ -13,7 +13,11 @@ namespace XCron.Daemon.Cli;
 /// <param name="limit">How many items to read at most.</param>
 internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string field, int limit)
 {
-    private const int MaxPageItems = 1000;
+    /// <summary>How many items to ask for at once.</summary>
+    public int PageItems { get; init; } = 1000;
+
+    /// <summary>Set it if an item can come again on a later page. It is then listed only the first time.</summary>
+    public Func<TItem, string>? IdOf { get; init; }
 
     /// <summary>After the last item: whether the limit left some out.</summary>
     public bool HasMore { get; private set; }
@@ -31,9 +35,10 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
     {
         string? cursor = null;
         var left = limit;
+        HashSet<string> listed = [];
         do
         {
-            var size = Math.Min(left, MaxPageItems).ToString(CultureInfo.InvariantCulture);
+            var size = Math.Min(left, PageItems).ToString(CultureInfo.InvariantCulture);
             var page = (await api.SendAsync<RawJson>(
                 request with { Query = [.. request.Query, ("limit", size), ("cursor", cursor)] })).Json;
             cursor = page.GetProperty("next_cursor").GetString();
@@ -45,8 +50,11 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
                 Warnings = [.. warnings.EnumerateArray().Select(static warning => warning.GetString()!)];
             foreach (var item in page.GetProperty(field).EnumerateArray())
             {
+                var data = item.Deserialize(ResponseJson.TypeOf<TItem>())!;
+                if (IdOf is not null && !listed.Add(IdOf(data)))
+                    continue;
                 left--;
-                yield return new ApiReply<TItem>(item.Deserialize(ResponseJson.TypeOf<TItem>())!, item);
+                yield return new ApiReply<TItem>(data, item);
             }
         }
         while (HasMore && left > 0);
@@ -87,9 +95,13 @@ internal static class Listings
         }
     }
 
+    /// <summary>A task that runs meanwhile gets another place in the orders that depend on its runs.</summary>
     public static Listing<TaskResponse> ListTasks(
         this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>
-        new(api, ApiRequest.Get("listTasks", query), "tasks", limit);
+        new(api, ApiRequest.Get("listTasks", query), "tasks", limit)
+        {
+            IdOf = query.Any(static one => one is ("order", not ("id" or "name"))) ? static task => task.TaskId : null,
+        };
 
     public static Listing<PastRunResponse> ListHistory(
         this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>

@@ -21,7 +21,7 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets) : IDispos
     private const int DatesInLine = 5;
 
     /// <summary>A page is in memory several times over, and each of its tasks can have a large body.</summary>
-    private const string PageTasks = "25";
+    private const int PageTasks = 25;
 
     /// <summary>Any other header can be a secret.</summary>
     private static readonly HashSet<string> PublicHeaders = new(StringComparer.OrdinalIgnoreCase)
@@ -164,22 +164,15 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets) : IDispos
     private async Task<List<TaskResponse>> ListPeriodicAsync(List<(string, string?)> filters)
     {
         List<TaskResponse> tasks = [];
-        string? cursor = null;
-        do
+        var request = ApiRequest.Get("listTasks", [.. filters.Union([("type", "1")])]);
+        var listing = new Listing<TaskResponse>(cli.Api, request, "tasks", int.MaxValue) { PageItems = PageTasks };
+        await foreach (var (task, _) in listing.ReadAsync())
         {
-            var request = ApiRequest.Get(
-                "listTasks", [.. filters.Union([("type", "1")]), ("limit", PageTasks), ("cursor", cursor)]);
-            var page = (await cli.Api.SendAsync<TaskListResponse>(request)).Data;
-            foreach (var task in page.Tasks)
-            {
-                _callbacks[task.TaskId] = _spool.Keep(task.Options["callback"].Utf8);
-                task.Options.Remove("callback");
-                tasks.Add(task);
-            }
-
-            cursor = page.NextCursor;
+            _callbacks[task.TaskId] = _spool.Keep(task.Options["callback"].Utf8);
+            task.Options.Remove("callback");
+            tasks.Add(task);
         }
-        while (cursor is not null);
+
         return tasks;
     }
 
