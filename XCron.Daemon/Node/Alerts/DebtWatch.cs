@@ -16,7 +16,10 @@ namespace XCron.Daemon.Node.Alerts;
 /// </summary>
 internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSession self, TimeProvider time)
 {
-    /// <summary>One small command follows another, so that claims and results pass between them.</summary>
+    /// <summary>
+    /// One small command follows another, so that claims and results pass between them. <see cref="DebtWork"/> limits
+    /// a command too.
+    /// </summary>
     private const int MaxTasks = 128;
 
     private readonly ScheduleCache _schedules = new();
@@ -26,34 +29,50 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
     {
         if (tasks.Ownership.Of(Notifier.Shard) != self)
             return;
-        foreach (var ids in tasks.Debts.FindPastDeadline(time.GetUtcNow().ToUnixTimeMilliseconds()).Chunk(MaxTasks))
+        var ids = tasks.Debts.FindPastDeadline(time.GetUtcNow().ToUnixTimeMilliseconds());
+        for (var done = 0; done < ids.Length;)
         {
             stopping.ThrowIfCancellationRequested();
-            if (!await TryWatchAsync(ids))
+            var count = await WatchFirstAsync(ids[done..Math.Min(ids.Length, done + MaxTasks)]);
+            if (count == 0)
                 return;
+            done += count;
         }
     }
 
     /// <summary>
-    /// Proposes the command, and again at once if a task has changed since it was read. Waiting for the next turn is
-    /// not enough: a worker that reports each second could change its task at the same moment of every turn.
+    /// Proposes a command for as many of the tasks as fit, and again at once if one has changed since it was read.
+    /// Waiting for the next turn is not enough: a worker that reports each second could change its task at the same
+    /// moment of every turn.
     /// </summary>
-    /// <returns>Whether the last command was applied, even if it found a task changed.</returns>
-    private async Task<bool> TryWatchAsync(TaskId[] ids)
+    /// <returns>How many tasks the last command has covered, even if one had changed. 0 if it has failed.</returns>
+    private async Task<int> WatchFirstAsync(TaskId[] ids)
     {
         const int MaxTries = 3;
         for (var tries = 1; ; tries++)
         {
-            var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-            var command = new WatchDebts
-            {
-                NowMs = nowMs,
-                Tasks = { ids.Select(tasks.Find).OfType<TaskRecord>().Select(task => Plan(task, nowMs)) },
-            };
+            var command = new WatchDebts { NowMs = time.GetUtcNow().ToUnixTimeMilliseconds() };
+            ids = ids[..Fill(command, ids)];
             var outcome = await replica.ProposeAsync(TaskCommands.EncodeWatch(command));
             if (outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Changed } || tries == MaxTries)
-                return outcome is ProposeOutcome.Applied;
+                return outcome is ProposeOutcome.Applied ? ids.Length : 0;
         }
+    }
+
+    /// <summary>Adds tasks until the command has enough debts. Returns how many of the ids it has used.</summary>
+    private int Fill(WatchDebts command, TaskId[] ids)
+    {
+        var count = 0;
+        for (var debts = 0; count < ids.Length && debts < DebtWork.MaxPerCommand; count++)
+        {
+            if (tasks.Find(ids[count]) is not { } task)
+                continue;
+            var watch = Plan(task, command.NowMs);
+            command.Tasks.Add(watch);
+            debts += DebtWork.Of(task, watch.Owed);
+        }
+
+        return count;
     }
 
     private WatchTask Plan(TaskRecord task, long nowMs)

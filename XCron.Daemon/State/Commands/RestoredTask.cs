@@ -154,7 +154,7 @@ internal static class RestoredTask
 
     private static Wording? RefuseDebts(LedgerMessage ledger)
     {
-        var debts = LedgerFormat.DebtsOf(ledger);
+        var debts = DebtFormat.DebtsOf(ledger);
         var hasOlder = ledger.OlderCount != 0;
         if (debts.Length > Ledger.MaxDebts + (hasOlder ? 1 : 0))
             return ImportRefusals.TooManyTimes(debts.Length, Ledger.MaxDebts);

@@ -48,6 +48,14 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return value;
     }
 
+    /// <summary>Reads a sint64, whose lowest bit is its sign.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public long ReadSigned()
+    {
+        var value = ReadVarint();
+        return (long)(value >> 1) ^ -(long)(value & 1);
+    }
+
     /// <summary>Returns the bytes of a number without decoding them.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadEncodedVarint() => Take((ulong)(_rest.IndexOfAnyInRange<byte>(0, 0x7f) + 1));
@@ -208,6 +216,10 @@ internal ref struct WireWriter(Span<byte> destination)
         else
             WriteLongVarint(value);
     }
+
+    /// <summary>Writes a sint64, whose lowest bit is its sign.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void WriteSigned(long value) => WriteVarint((ulong)((value << 1) ^ (value >> 63)));
 
     private void WriteLongVarint(ulong value)
     {

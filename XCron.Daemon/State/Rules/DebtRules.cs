@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
@@ -64,7 +65,10 @@ internal static class DebtRules
     {
         if (task.Ledger is not { } ledger || owed is null)
             return task;
-        List<Debt> debts = [.. ledger.Debts];
+
+        // Most claims name one time. The room for it saves a second copy of a full ledger.
+        var debts = new List<Debt>(ledger.Count + 1);
+        debts.AddRange(ledger.Debts.AsSpan());
         if (owed.Older is { } older && older.FirstMs > Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs))
             ledger = OlderDebts.Add(ledger, debts, older);
         var account = new RecordAccount(task);
@@ -178,15 +182,15 @@ internal static class DebtRules
     /// <summary>Makes the debts outstanding whose deadline has come.</summary>
     public static Ledger MarkOutstanding(Ledger ledger, long nowMs)
     {
-        bool IsOver(Debt debt) => debt.State == DebtState.InTime && debt.DeadlineMs <= nowMs;
-        if (!ledger.Debts.Any(IsOver))
+        if (ledger.Listed.Summary.NextDeadlineMs > nowMs)
             return ledger;
 
-        return ledger with
-        {
-            ChangedMs = nowMs,
-            Debts = [.. ledger.Debts.Select(debt => IsOver(debt) ? debt with { State = DebtState.Outstanding } : debt)],
-        };
+        var debts = ImmutableArray.CreateRange(ledger.Debts, Mark, nowMs);
+        return ledger with { ChangedMs = nowMs, Debts = debts };
+
+        static Debt Mark(Debt debt, long nowMs) => debt.State == DebtState.InTime && debt.DeadlineMs <= nowMs
+            ? debt with { State = DebtState.Outstanding }
+            : debt;
     }
 
     /// <summary>The next deadline that <c>DebtWatch</c> must check for a task, or long.MaxValue for none.</summary>
@@ -197,13 +201,7 @@ internal static class DebtRules
         var deadlineMs = task.NextDueMs == 0
             ? long.MaxValue
             : Math.Max(task.NextDueMs, ledger.NextOwedMs) + ledger.Terms.WithinMs;
-        foreach (var debt in ledger.Debts)
-        {
-            if (debt.State == DebtState.InTime)
-                deadlineMs = Math.Min(deadlineMs, debt.DeadlineMs);
-        }
-
-        return deadlineMs;
+        return Math.Min(deadlineMs, ledger.Listed.Summary.NextDeadlineMs);
     }
 
     /// <summary>
@@ -227,10 +225,15 @@ internal static class DebtRules
                 ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
         }
 
-        var debts = ledger.Debts.RemoveAll(
-            debt => debt.State == DebtState.Dismissed && CanDropDismissal(task, debt, version));
-        var isUnchanged = ReferenceEquals(ledger, task.Ledger) && debts.Length == ledger.Debts.Length;
-        return isUnchanged ? task : task with { Ledger = ledger with { Debts = debts } };
+        if (ledger.ListsDismissals)
+        {
+            var debts = ledger.Debts.RemoveAll(
+                debt => debt.State == DebtState.Dismissed && CanDropDismissal(task, debt, version));
+            if (debts.Length != ledger.Count)
+                ledger = ledger with { Debts = debts };
+        }
+
+        return ReferenceEquals(ledger, task.Ledger) ? task : task with { Ledger = ledger };
     }
 
     /// <summary>Ends the debt of one time, if the ledger lists it.</summary>
@@ -341,7 +344,7 @@ internal static class DebtRules
         && debt.ScheduledMs != task.QueuedDueMs && task.Runs.FindAt(debt.ScheduledMs) is null;
 
     private static Ledger NoteEnd(Ledger ledger, FinishedRun run) =>
-        ledger with { Debts = [.. ledger.Debts.Select(debt => NoteEnd(debt, run))] };
+        ledger with { Debts = ImmutableArray.CreateRange(ledger.Debts, NoteEnd, run) };
 
     /// <summary>
     /// Notes in a debt how its run has ended, if the run or the row of skips is about the debt's time.

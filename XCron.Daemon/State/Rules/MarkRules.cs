@@ -75,8 +75,8 @@ internal static class MarkRules
 
     private static bool HasDismissedTime(FinishedRun row, Ledger ledger) =>
         ledger.Dismisses(row.ScheduledMs)
-        || ledger.Debts.Any(debt =>
-            debt.State == DebtState.Dismissed && row.Touches(debt.ScheduledMs, debt.ScheduledMs));
+        || (ledger.ListsDismissals && ledger.Debts.Any(debt =>
+            debt.State == DebtState.Dismissed && row.Touches(debt.ScheduledMs, debt.ScheduledMs)));
 
     private static FinishedRun Dismiss(FinishedRun run) =>
         run.Status == RunStatus.Ok ? run : run with { Marks = run.Marks | RunMarks.Dismissed };

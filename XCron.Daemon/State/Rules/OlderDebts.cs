@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
@@ -48,7 +49,7 @@ internal static class OlderDebts
         if (debts.Count - start <= Ledger.MaxDebts)
             return ledger with { Debts = [.. debts] };
 
-        var kept = debts[^Ledger.MaxDebts..];
+        var kept = CollectionsMarshal.AsSpan(debts)[^Ledger.MaxDebts..];
         var dropped = debts[start..^Ledger.MaxDebts];
         var lastDroppedMs = dropped[^1].ScheduledMs;
         var droppedOwed = dropped.FindAll(static debt => debt.State != DebtState.Dismissed);

@@ -77,7 +77,7 @@ internal static class SettledRules
 
         // Most changes settle nothing, so the draft is decoded only when it is needed.
         SettledTimes.Draft? draft = null;
-        foreach (var debt in after.Ledger?.Debts ?? [])
+        foreach (var debt in after.Ledger is { ListsDismissals: true } ledger ? ledger.Debts : [])
         {
             if (debt.State != DebtState.Dismissed || settled.IsDismissed(debt.ScheduledMs))
                 continue;

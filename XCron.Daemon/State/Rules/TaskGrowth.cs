@@ -142,7 +142,7 @@ internal static class TaskGrowth
             earlierRuns: Math.Max(0, record.RunCount + record.MissedCount - 1),
             earlierBytes: record.History?.Earlier.Length ?? 0,
             watchInForce: record.Ledger?.Terms,
-            debts: record.Ledger?.Debts.Length ?? 0);
+            debts: record.Ledger?.Count ?? 0);
 
         // The open runs of a follower have used their part of the reserve.
         var usedBytes = record.IsFollower ? WaitingRun * record.Runs.Count : 0;

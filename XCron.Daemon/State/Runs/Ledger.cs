@@ -67,12 +67,25 @@ internal sealed record Ledger
     /// the newest, and the one with the earliest deadline. If a success pays only for the oldest debt, the newest debt
     /// remains.
     /// </summary>
-    public ImmutableArray<Debt> Debts { get; init; } = [];
+    public ImmutableArray<Debt> Debts
+    {
+        get => Listed.Decode();
+        init => Listed = Listed.With(value);
+    }
+
+    /// <summary>Holds <see cref="Debts"/>, which may still be encoded.</summary>
+    public DebtList Listed { get; init; } = DebtList.Empty;
+
+    /// <summary>The length of <see cref="Debts"/>, without decoding them.</summary>
+    public int Count => Listed.Summary.Count;
+
+    /// <summary>Whether one of <see cref="Debts"/> is dismissed, without decoding them.</summary>
+    public bool ListsDismissals => Listed.Summary.DismissedCount != 0;
 
     /// <summary>No due time up to this one becomes a debt.</summary>
     public long SettledUntilMs => Math.Max(FreeUntilMs, DismissedUntilMs);
 
-    public bool HasDebts => Debts.Any(static debt => debt.State != DebtState.Dismissed);
+    public bool HasDebts => Count > Listed.Summary.DismissedCount;
 
     /// <summary>The outstanding debts that users see, oldest first.</summary>
     public IEnumerable<Debt> Outstanding =>
@@ -81,19 +94,9 @@ internal sealed record Ledger
     /// <summary>The number of outstanding times, and the oldest of them or 0.</summary>
     public (long Count, long OldestMs) CountOutstanding()
     {
-        var count = 0L;
-        var oldestMs = 0L;
-        foreach (var debt in Debts)
-        {
-            if (debt.State == DebtState.Outstanding)
-            {
-                if (count == 0)
-                    oldestMs = debt.ScheduledMs;
-                count += TimesOf(debt);
-            }
-        }
-
-        return (TotalOf(count), oldestMs);
+        ref readonly var summary = ref Listed.Summary;
+        var unlisted = OlderCount != 0 && summary.IsFirstOutstanding ? OlderCount - 1 : 0;
+        return (TotalOf(summary.OutstandingCount + unlisted), summary.OldestOutstandingMs);
     }
 
     /// <summary>The number of times that have not succeeded, whether or not their deadline has passed.</summary>
@@ -111,8 +114,15 @@ internal sealed record Ledger
     }
 
     /// <summary>Whether a due time that has no run yet is dismissed.</summary>
-    public bool Dismisses(long timeMs) =>
-        Find(timeMs) is { } debt ? debt.State == DebtState.Dismissed : timeMs <= DismissedUntilMs;
+    public bool Dismisses(long timeMs)
+    {
+        if (timeMs > DismissedUntilMs && !ListsDismissals)
+            return false;
+        return Find(timeMs) is { } debt ? debt.State == DebtState.Dismissed : timeMs <= DismissedUntilMs;
+    }
+
+    /// <summary>An equal ledger that holds its debts only as bytes.</summary>
+    public Ledger CopyEncoded() => this with { Listed = Listed.CopyEncoded(Terms.WithinMs) };
 
     /// <summary>
     /// Ends all debts up to a time. The older times are only counted, so they can end only together. Example: the first

@@ -1,107 +1,63 @@
-using System.Collections.Immutable;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// Converts a <see cref="Ledger"/> to and from the message in records, snapshots and backups. A debt takes about seven
-/// bytes, because it is stored as three numbers that are usually small.
-/// <para>
-/// The first number is its time, minus the time of the debt before. The second is its span (from its time to its
-/// deadline), minus the span of the debt before, or minus done_within for the first debt. The third has two bits for
-/// the state, two bits for the status, and then the work. A debt never has the status Ok, so 0 means no status.
-/// </para>
+/// Writes a <see cref="Ledger"/> as a LedgerMessage and reads it back, in the order of the fields. The debts stay
+/// encoded, see <see cref="DebtList"/>.
 /// </summary>
 internal static class LedgerFormat
 {
-    private const int NumbersPerDebt = 3;
-    private const int StatusShift = 2;
-    private const int WorkShift = 4;
-    private const int TwoBits = 0b11;
-
-    private static readonly StrictParser<LedgerMessage> Parser = new(LedgerMessage.Parser);
-
-    public static LedgerMessage MessageOf(Ledger ledger)
+    public static void Write(ref FieldWriter fields, int field, Ledger ledger)
     {
-        var message = new LedgerMessage
-        {
-            WithinMs = ledger.Terms.WithinMs,
-            OnlyLatest = ledger.Terms.OnlyLatest,
-            FreeUntilMs = ledger.FreeUntilMs,
-            DismissedUntilMs = ledger.DismissedUntilMs,
-            NextOwedMs = ledger.NextOwedMs,
-            ChangedMs = ledger.ChangedMs,
-            OlderCount = ledger.OlderCount,
-            OlderUntilMs = ledger.OlderUntilMs,
-            LaterCount = ledger.LaterCount,
-            SkipUntilMs = ledger.SkipUntilMs,
-        };
-        SetDebts(message, ledger.Debts.AsSpan());
-        return message;
+        var start = fields.Begin(field);
+        WriteFields(ref fields, ledger);
+        fields.End(start);
+    }
+
+    /// <summary>The length of the message.</summary>
+    public static int SizeOf(Ledger ledger)
+    {
+        var fields = new FieldWriter([]);
+        WriteFields(ref fields, ledger);
+        return fields.Length;
     }
 
     /// <exception cref="InvalidDataException">The bytes are invalid.</exception>
     public static Ledger Read(ReadOnlySpan<byte> encoded)
     {
-        var message = Parser.Parse(encoded);
-        return new Ledger
+        var fields = new FieldReader(encoded);
+        var withinMs = fields.Number(LedgerMessage.WithinMsFieldNumber);
+        var ledger = new Ledger
         {
-            Terms = new WatchTerms(message.WithinMs, message.OnlyLatest),
-            FreeUntilMs = message.FreeUntilMs,
-            DismissedUntilMs = message.DismissedUntilMs,
-            NextOwedMs = message.NextOwedMs,
-            ChangedMs = message.ChangedMs,
-            OlderCount = message.OlderCount,
-            OlderUntilMs = message.OlderUntilMs,
-            LaterCount = message.LaterCount,
-            SkipUntilMs = message.SkipUntilMs,
-            Debts = DebtsOf(message),
+            Terms = new WatchTerms(withinMs, fields.Flag(LedgerMessage.OnlyLatestFieldNumber)),
+            FreeUntilMs = fields.Number(LedgerMessage.FreeUntilMsFieldNumber),
+            DismissedUntilMs = fields.Number(LedgerMessage.DismissedUntilMsFieldNumber),
+            NextOwedMs = fields.Number(LedgerMessage.NextOwedMsFieldNumber),
+            ChangedMs = fields.Number(LedgerMessage.ChangedMsFieldNumber),
+            OlderCount = fields.Number(LedgerMessage.OlderCountFieldNumber),
+            OlderUntilMs = fields.Number(LedgerMessage.OlderUntilMsFieldNumber),
+            Listed = DebtList.Read(fields.Bytes(LedgerMessage.DebtsFieldNumber), withinMs),
+            LaterCount = fields.Number(LedgerMessage.LaterCountFieldNumber),
+            SkipUntilMs = fields.Number(LedgerMessage.SkipUntilMsFieldNumber),
         };
+        fields.RequireEnd("a ledger");
+        return ledger;
     }
 
-    public static void SetDebts(LedgerMessage message, ReadOnlySpan<Debt> debts)
+    private static void WriteFields(ref FieldWriter fields, Ledger ledger)
     {
-        var timeMs = 0L;
-        var spanMs = message.WithinMs;
-        foreach (var debt in debts)
-        {
-            message.Debts.Add(debt.ScheduledMs - timeMs);
-            message.Debts.Add(debt.DeadlineMs - debt.ScheduledMs - spanMs);
-            message.Debts.Add(
-                (int)debt.State | ((int)(debt.Status ?? 0) << StatusShift) | ((int)debt.Work << WorkShift));
-            timeMs = debt.ScheduledMs;
-            spanMs = debt.DeadlineMs - debt.ScheduledMs;
-        }
-    }
-
-    /// <exception cref="InvalidDataException">The numbers are invalid.</exception>
-    public static ImmutableArray<Debt> DebtsOf(LedgerMessage message)
-    {
-        var numbers = message.Debts;
-        if (numbers.Count % NumbersPerDebt != 0)
-            throw new InvalidDataException($"The debts of a task have {numbers.Count} numbers.");
-
-        var debts = ImmutableArray.CreateBuilder<Debt>(numbers.Count / NumbersPerDebt);
-        var timeMs = 0L;
-        var spanMs = message.WithinMs;
-        for (var index = 0; index < numbers.Count; index += NumbersPerDebt)
-        {
-            timeMs += numbers[index];
-            spanMs += numbers[index + 1];
-            var bits = numbers[index + 2];
-            var state = (DebtState)(bits & TwoBits);
-            var status = (RunStatus)((bits >> StatusShift) & TwoBits);
-            if (state > DebtState.Dismissed)
-                throw new InvalidDataException($"This version does not know the state {bits & TwoBits} of a debt.");
-            debts.Add(new Debt(timeMs, timeMs + spanMs)
-            {
-                State = state,
-                Status = status == RunStatus.Ok ? null : status,
-                Work = WorkWords.Read(bits >> WorkShift),
-            });
-        }
-
-        return debts.MoveToImmutable();
+        fields.Number(LedgerMessage.WithinMsFieldNumber, ledger.Terms.WithinMs);
+        fields.Flag(LedgerMessage.OnlyLatestFieldNumber, ledger.Terms.OnlyLatest);
+        fields.Number(LedgerMessage.FreeUntilMsFieldNumber, ledger.FreeUntilMs);
+        fields.Number(LedgerMessage.DismissedUntilMsFieldNumber, ledger.DismissedUntilMs);
+        fields.Number(LedgerMessage.NextOwedMsFieldNumber, ledger.NextOwedMs);
+        fields.Number(LedgerMessage.ChangedMsFieldNumber, ledger.ChangedMs);
+        fields.Number(LedgerMessage.OlderCountFieldNumber, ledger.OlderCount);
+        fields.Number(LedgerMessage.OlderUntilMsFieldNumber, ledger.OlderUntilMs);
+        fields.Bytes(LedgerMessage.DebtsFieldNumber, ledger.Listed.Encode(ledger.Terms.WithinMs));
+        fields.Number(LedgerMessage.LaterCountFieldNumber, ledger.LaterCount);
+        fields.Number(LedgerMessage.SkipUntilMsFieldNumber, ledger.SkipUntilMs);
     }
 }

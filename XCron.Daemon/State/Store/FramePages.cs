@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
-using Google.Protobuf;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 
@@ -295,22 +294,24 @@ internal sealed class LargeTask
 
     private readonly TaskRecord _record;
 
-    // Debts stay encoded. As objects, they would take four times the memory that is reserved for them.
-    private readonly byte[]? _ledger;
+    // Debts stay encoded. As objects, they would take four times the memory that is reserved for them. So each
+    // reader gets its own copy to decode.
+    private readonly Ledger? _ledger;
 
     public LargeTask(TaskRecord record, int frameBytes)
     {
-        if (record.Ledger is { Debts.IsEmpty: false } ledger)
-            _ledger = LedgerFormat.MessageOf(ledger).ToByteArray();
+        if (record.Ledger is { Count: > 0 } ledger)
+            _ledger = ledger.CopyEncoded();
         _record = _ledger is null ? record : record with { Ledger = null };
         FrameBytes = frameBytes;
 
         // Texts take up to twice as much as in the frame.
-        MemoryBytes = Math.Max(frameBytes, _record.EstimateBytes() + (_ledger?.Length ?? 0))
+        var ledgerBytes = _ledger is null ? 0 : LedgerFormat.SizeOf(_ledger);
+        MemoryBytes = Math.Max(frameBytes, _record.EstimateBytes() + ledgerBytes)
             + (ObjectBytes * (1 + record.Runs.Count));
     }
 
-    public TaskRecord Record => _ledger is null ? _record : _record with { Ledger = LedgerFormat.Read(_ledger) };
+    public TaskRecord Record => _ledger is null ? _record : _record with { Ledger = _ledger.CopyEncoded() };
 
     public byte[] Definition => _record.DefinitionBytes;
 

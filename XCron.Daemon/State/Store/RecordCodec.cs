@@ -57,7 +57,7 @@ internal static class RecordCodec
             FinishedRunCodec.Write(ref fields, TaskRecordMessage.OpenFailureFieldNumber, failure);
         fields.Flag(TaskRecordMessage.HasForgottenFieldNumber, record.HasForgotten);
         if (record.Ledger is { } ledger)
-            fields.PresentBytes(TaskRecordMessage.LedgerFieldNumber, LedgerFormat.MessageOf(ledger).ToByteArray());
+            LedgerFormat.Write(ref fields, TaskRecordMessage.LedgerFieldNumber, ledger);
         if (record.Pause is { } pause)
             fields.PresentBytes(TaskRecordMessage.PauseFieldNumber, pause.ToByteArray());
         fields.Number(TaskRecordMessage.ForgottenMsFieldNumber, record.ForgottenMs);

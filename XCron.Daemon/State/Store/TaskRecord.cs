@@ -467,7 +467,7 @@ internal sealed record TaskRecord
         if (Plan is not null)
             bytes += ObjectBytes;
         if (Ledger is not null)
-            bytes += ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>());
+            bytes += ObjectBytes + (Ledger.Count * Unsafe.SizeOf<Debt>());
         if (Taken is not null)
             bytes += ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2);
         if (Backfill is not null)

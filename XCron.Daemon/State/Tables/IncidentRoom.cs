@@ -66,9 +66,7 @@ internal sealed class IncidentRoom
     {
         var delivered = _deliveries.ToAny;
         var reported = _table.All.Where(incident => incident.IsOfTask() && incident.LastNews() <= delivered);
-
-        // These have ended, or their task has no future run that could end them.
-        var finished = reported.Where(static incident => incident.Closed != 0 || incident.Final);
+        var finished = _table.Finished.Where(incident => incident.LastNews() <= delivered);
 
         // A task that keeps failing gets room only after a flood of finished tasks. Otherwise, such tasks would replace
         // each other, and be reported again and again.
@@ -77,7 +75,12 @@ internal sealed class IncidentRoom
 
         // A task that begins to fail replaces a finished task, or else the oldest task, whose recovery is then not
         // reported. But while half of the table is not reported yet, this is a flood, and failing tasks stay.
-        return finished.FirstOrDefault() ?? OldestIfOverHalf(reported);
+        if (finished.FirstOrDefault() is { } oldestFinished)
+            return oldestFinished;
+
+        // No two incidents share a number of news. That usually saves counting the reported incidents.
+        var mostUnreported = Math.Max(0, _table.LastNews - delivered);
+        return _table.TaskCount - mostUnreported > Half ? reported.First() : OldestIfOverHalf(reported);
     }
 
     private void EndOverflowIfHalfIsFree(Incident removed)

@@ -18,10 +18,16 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     private readonly SortedDictionary<long, Incident> _byBeginning = [];
     private readonly Dictionary<IncidentKey, Incident> _byKey = [];
 
+    // Invariant: exactly those incidents of _byBeginning for which IsOfFinishedTask holds.
+    private readonly SortedDictionary<long, Incident> _finished = [];
+
     public event Action<Incident>? Removed;
 
     /// <summary>Oldest first.</summary>
     public IReadOnlyCollection<Incident> All => _byBeginning.Values;
+
+    /// <summary>The incidents of tasks that have ended, or that no future run can end. Oldest first.</summary>
+    public IReadOnlyCollection<Incident> Finished => _finished.Values;
 
     /// <summary>How many incidents are about tasks.</summary>
     public int TaskCount { get; private set; }
@@ -39,7 +45,8 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
 
     /// <summary>Whether the invariants hold. An empty table allocates nothing for this.</summary>
     public bool IsSound() => _byKey.Count == All.Count && (All.Count == 0 || All.All(incident =>
-        ReferenceEquals(_byKey.GetValueOrDefault(incident.Key()), incident) && !IsEndDelivered(incident)));
+        ReferenceEquals(_byKey.GetValueOrDefault(incident.Key()), incident) && !IsEndDelivered(incident))
+        && All.Where(IsOfFinishedTask).SequenceEqual(Finished));
 
     /// <summary>Whether there is an open or an ended incident.</summary>
     public bool Contains(IncidentKey key) => _byKey.ContainsKey(key);
@@ -102,6 +109,10 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
             Revision++;
         _byBeginning[changed.Opened] = changed;
         _byKey[changed.Key()] = changed;
+        if (IsOfFinishedTask(changed))
+            _finished[changed.Opened] = changed;
+        else
+            _finished.Remove(changed.Opened);
     }
 
     /// <summary>An open incident stays open, and becomes news again.</summary>
@@ -139,11 +150,15 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     {
         _byBeginning.Remove(incident.Opened);
         _byKey.Remove(incident.Key());
+        _finished.Remove(incident.Opened);
         if (incident.IsOfTask())
             TaskCount--;
         Revision++;
         Removed?.Invoke(incident);
     }
+
+    private static bool IsOfFinishedTask(Incident incident) =>
+        incident.IsOfTask() && (incident.Closed != 0 || incident.Final);
 
     private bool IsEndDelivered(Incident incident) => incident.Closed != 0 && incident.LastNews() <= deliveries.ToAll;
 }

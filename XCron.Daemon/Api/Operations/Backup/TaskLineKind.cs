@@ -250,7 +250,7 @@ internal sealed class TaskLine
         };
         line.OpenRuns.AddRange(RestoredTask.OpenRunsOf(record));
         if (record.Ledger is { } ledger)
-            line.Debts.AddRange(LedgerFormat.DebtsOf(ledger).Select(static debt => new DebtLine { Debt = debt }));
+            line.Debts.AddRange(DebtFormat.DebtsOf(ledger).Select(static debt => new DebtLine { Debt = debt }));
         if (record.UnresolvedTimes is not null && UnresolvedTimes.Of(record.UnresolvedTimes) is { } unresolved)
             line.Unresolved.AddRange(unresolved.All.Select(static time => new UnresolvedLine { Time = time }));
         if (writer.IsBackup && record.LastRun is { } last)
@@ -264,7 +264,7 @@ internal sealed class TaskLine
         Record.Phase = (int)Phase;
         RestoredTask.SetOpenRuns(Record, OpenRuns);
         if (Record.Ledger is { } ledger)
-            LedgerFormat.SetDebts(ledger, [.. Debts.Select(static line => line.Debt)]);
+            DebtFormat.SetDebts(ledger, [.. Debts.Select(static line => line.Debt)]);
         Record.UnresolvedTimes = UnresolvedTimes.Of(Unresolved.Select(static line => line.Time))?.ToMessage();
         if (History.Count == 0)
             return;

@@ -21,6 +21,10 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// command is in progress, newly due tasks are collected for the next one. After its claim, each task goes back to the
 /// timing loop, no matter what the result was.
 /// </summary>
+/// <remarks>
+/// A command is limited by its claims and by their <see cref="DebtWork"/>. When it has enough debts, the tasks with
+/// many more are put off: they stay first in the <see cref="DueQueue"/>, and the other tasks pass them.
+/// </remarks>
 internal sealed class ClaimBatcher(
     ITaskReader tasks,
     IReplica replica,
@@ -54,6 +58,10 @@ internal sealed class ClaimBatcher(
     private readonly BusyTargets _busy = new(tasks, options);
     private readonly ScheduleCache _schedules = new();
     private readonly List<DueTask> _taken = [];
+    private readonly List<DueTask> _putOff = [];
+
+    // The named queues of the tasks in _putOff. No task passes another of its queue.
+    private readonly HashSet<string> _putOffQueues = [];
 
     // The tasks that go back to the timing loop: _releases at once, and _claimed when their command has ended.
     private readonly List<ClaimRelease> _releases = [];
@@ -61,8 +69,9 @@ internal sealed class ClaimBatcher(
     private readonly LogThrottle _warnings = new(time);
     private List<ClaimRelease> _claimed = [];
 
-    // The claims in commands that are in progress. Interlocked: the commands end on other threads.
+    // The claims in commands that are in progress, and their debts. Interlocked: the commands end on other threads.
     private int _proposed;
+    private int _proposedDebts;
 
     public CommandWindow UnderWay => _underWay;
 
@@ -107,7 +116,12 @@ internal sealed class ClaimBatcher(
     {
         _taken.Clear();
         var isMoreLeft = due.Take(_taken, options.MaxClaimsPerCommand);
-        var command = Plan();
+        var command = Plan(out var debts);
+        due.PutOff(_putOff);
+
+        // If all tasks were put off, the end of a command in progress wakes the loop.
+        if (_putOff.Count > 0)
+            isMoreLeft = _putOff.Count < _taken.Count;
         Release(_releases);
         due.TakeWaits(command);
         if (command.Claims.Count + command.Waits.Count + command.TargetWaits.Count == 0)
@@ -115,11 +129,11 @@ internal sealed class ClaimBatcher(
 
         var claimed = _claimed;
         _claimed = [];
-        await _underWay.AddAsync(ProposeAsync(command, claimed));
+        await _underWay.AddAsync(ProposeAsync(command, claimed, debts));
         return isMoreLeft;
     }
 
-    private ClaimRuns Plan()
+    private ClaimRuns Plan(out int debts)
     {
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var owners = tasks.Ownership;
@@ -128,20 +142,37 @@ internal sealed class ClaimBatcher(
             Session = SessionMessage.Of(self),
             NowMs = nowMs,
         };
+        var maxDebts = Math.Min(DebtWork.MaxPerCommand, DebtWork.MaxUnderWay - Volatile.Read(ref _proposedDebts));
+        debts = 0;
+        _putOff.Clear();
+        _putOffQueues.Clear();
         foreach (var turn in CollectionsMarshal.AsSpan(_taken))
         {
             var record = tasks.Find(new TaskId(turn.Id));
-            if (record is not null && owners.MayClaim(self, record))
-                PlanOne(record, owners, nowMs, turn, command);
-            else
+            if (record is null || !owners.MayClaim(self, record))
                 _releases.Add(new ClaimRelease(turn.Id, record?.Revision ?? 0, nowMs + AgainMs, IsWaiting: true));
+            else if (debts < maxDebts || !TryPutOff(record, turn, nowMs))
+                debts += PlanOne(record, owners, nowMs, turn, command);
         }
 
         return command;
     }
 
+    /// <summary>Leaves a task for the next command, unless it may pass those that are left.</summary>
+    private bool TryPutOff(TaskRecord record, DueTask turn, long nowMs)
+    {
+        var isBehindOthers = record.Queue is not null && _putOffQueues.Contains(record.Queue.Name);
+        if (!isBehindOthers && DebtWork.IsSmall(record, nowMs))
+            return false;
+        if (record.Queue is not null)
+            _putOffQueues.Add(record.Queue.Name);
+        _putOff.Add(turn);
+        return true;
+    }
+
     /// <summary>Adds the claim of a task to the command, or releases the task if there is nothing to claim.</summary>
-    private void PlanOne(TaskRecord record, Ownership owners, long nowMs, DueTask turn, ClaimRuns command)
+    /// <returns>The <see cref="DebtWork"/> that the command has gained.</returns>
+    private int PlanOne(TaskRecord record, Ownership owners, long nowMs, DueTask turn, ClaimRuns command)
     {
         var id = record.Id.Value;
         try
@@ -153,7 +184,7 @@ internal sealed class ClaimBatcher(
                 var dependsOnOthers = record.Runs.HasAttemptToTakeOver(self) || record.Ordering.WaitsForEarlierTimes;
                 var waitMs = dependsOnOthers ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
-                return;
+                return 0;
             }
 
             claim.Sending = AnnouncesSending(record, claim, command);
@@ -161,12 +192,14 @@ internal sealed class ClaimBatcher(
                 claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
             command.Claims.Add(claim);
             _claimed.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: false));
+            return DebtWork.Of(record, claim.Owed);
         }
         catch (Exception exception) when (exception is not InvariantException)
         {
             // A single bad task must not stop the others. The log and its growing lateness alert the operator.
             logger.Unplannable(record.Id, exception.Message);
             _releases.Add(new ClaimRelease(id, record.Revision, nowMs + UnplannableMs, IsWaiting: false));
+            return 0;
         }
     }
 
@@ -301,9 +334,10 @@ internal sealed class ClaimBatcher(
         return MayStillCall(run.ClaimedBy, timeout);
     }
 
-    private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed)
+    private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed, int debts)
     {
         Interlocked.Add(ref _proposed, claimed.Count);
+        Interlocked.Add(ref _proposedDebts, debts);
 
         // Without a majority, workers cannot report either. So leave out the expiries, and give the long jobs more
         // time.
@@ -317,6 +351,9 @@ internal sealed class ClaimBatcher(
 
         var outcome = await replica.ProposeAsync(TaskCommands.EncodeClaims(command));
         Interlocked.Add(ref _proposed, -claimed.Count);
+        Interlocked.Add(ref _proposedDebts, -debts);
+        if (debts > 0)
+            due.Nudge();
         metrics.ClaimsProposed(command.Claims.Count, outcome is ProposeOutcome.Applied);
         if (outcome is ProposeOutcome.Applied)
         {

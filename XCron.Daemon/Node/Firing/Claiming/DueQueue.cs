@@ -13,6 +13,10 @@ internal sealed class DueQueue
 {
     private readonly Lock _gate = new();
     private readonly Queue<DueTask> _tasks = new();
+
+    // The tasks that did not fit into the last command. They count until the next PutOff, also while they are taken.
+    // Otherwise the timing loop would fill their place each time, until no other task could have its turn.
+    private readonly List<DueTask> _putOff = [];
     private List<QueueWait> _waits = [];
     private List<TargetWait> _targetWaits = [];
     private readonly ChangeSignal _signal = new();
@@ -22,7 +26,7 @@ internal sealed class DueQueue
         get
         {
             lock (_gate)
-                return _tasks.Count;
+                return _tasks.Count + _putOff.Count;
         }
     }
 
@@ -40,14 +44,28 @@ internal sealed class DueQueue
     /// <summary>Wakes the claiming loop.</summary>
     public void Nudge() => _signal.Set();
 
-    /// <summary>Moves tasks to the list until it has this many. Returns whether there are more.</summary>
+    /// <summary>
+    /// Adds the tasks that were put off to the list, and then moves others until it has this many. Returns whether
+    /// there are more. Call <see cref="PutOff"/> before the next call.
+    /// </summary>
     public bool Take(List<DueTask> taken, int most)
     {
         lock (_gate)
         {
+            taken.AddRange(_putOff);
             while (taken.Count < most && _tasks.TryDequeue(out var task))
                 taken.Add(task);
             return _tasks.Count > 0;
+        }
+    }
+
+    /// <summary>Sets which of the taken tasks are left for the next command.</summary>
+    public void PutOff(List<DueTask> tasks)
+    {
+        lock (_gate)
+        {
+            _putOff.Clear();
+            _putOff.AddRange(tasks);
         }
     }
 
