@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
