@@ -79,8 +79,14 @@ internal sealed class InMemoryTasks : ITaskReader
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter) =>
         _tasks.CopyFrames(shard, after, frames, filter);
 
-    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
         _tasks.TryFindNamed(shard, after, filter, names, ids);
+
+    public bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found)
+    {
+        _tasks.GroupAlike(shard, filter, found);
+        return true;
+    }
 
     public FrozenTasks Freeze() => _tasks.Freeze();
 

@@ -1,11 +1,14 @@
 using System.Text;
 using Google.Protobuf;
+using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 
@@ -19,17 +22,24 @@ internal sealed class IndexedSearchTests
 
     private static readonly string[] Beginnings = ["a/", "a/b/", "ab", "order/", "order/7", "http://x/", "z"];
 
-    private readonly InMemoryTasks _tasks = new();
-    private readonly Dictionary<long, TaskRecord> _model = [];
+    private InMemoryTasks _tasks = null!;
+    private Dictionary<long, TaskRecord> _model = null!;
     private Random _random = null!;
     private TaskQueue?[] _queues = null!;
+
+    [SetUp]
+    public void SetUp()
+    {
+        _tasks = new();
+        _model = [];
+        _random = new Random(1);
+        _queues = [null, null, _tasks.Queues.Add("mail", new()), _tasks.Queues.Add("bank", new())];
+        Change(Tasks * 2);
+    }
 
     [Test]
     public void Each_order_and_filter_gives_the_pages_of_a_sorted_list_while_tasks_come_and_go()
     {
-        _random = new Random(1);
-        _queues = [null, null, _tasks.Queues.Add("mail", new()), _tasks.Queues.Add("bank", new())];
-        Change(Tasks * 2);
         var found = 0;
         for (var round = 0; round < 60; round++)
         {
@@ -49,6 +59,45 @@ internal sealed class IndexedSearchTests
         }
 
         Assert.That(found, Is.GreaterThan(5 * Tasks));
+    }
+
+    [Test]
+    public void A_census_reads_few_tasks_and_counts_what_reading_all_would()
+    {
+        var (read, counted) = (0, 0);
+        for (var round = 0; round < 20; round++)
+        {
+            Change(_random.Next(1000));
+            var time = new ManualClock(_random.Next(200_000));
+            var filter = new TaskFilter { State = Pick([null, null, "scheduled", "paused", "waiting"]), Time = time };
+            var (fromMs, stepMs) = (_random.Next(1_000_000), Pick([10_000, 400_500, 5_000_000]));
+            var (expected, found) = (new SortedList<string, (int, long)>(), new SortedList<string, (int, long)>());
+            foreach (var task in _model.Values.Where(filter.Matches))
+                Add(expected, new(TaskFrame.ToBytes(task)), 1);
+
+            new TaskCensus(_tasks, time, filter, fromMs, stepMs).Take(long.MaxValue, Count, CancellationToken.None);
+
+            Assert.That(found.SequenceEqual(expected), $"round {round}");
+
+            void Count(in TaskFrame task, int count)
+            {
+                Add(found, task, count);
+                read++;
+                counted += count;
+            }
+
+            // For each group, the number of its tasks and their first run.
+            void Add(SortedList<string, (int Tasks, long FirstMs)> groups, in TaskFrame task, int count)
+            {
+                var group = $"{Family.Of(task.Definition.Name, task.Definition.Url)} {task.Definition.Type} "
+                    + $"{TaskStates.Of(task, time.GetUtcNow().ToUnixTimeMilliseconds())} "
+                    + $"{Math.Floor((double)(task.NextDueMs - fromMs) / stepMs)}";
+                var (tasks, firstMs) = groups.GetValueOrDefault(group, (0, long.MaxValue));
+                groups[group] = (tasks + count, Math.Min(firstMs, task.NextRunMs));
+            }
+        }
+
+        Assert.That(read, Is.LessThan(counted * 0.9), "a shard here has only some 50 tasks");
     }
 
     private List<TaskId> List(ITaskReader tasks, TaskFilter filter, TaskOrder order, int expected)
@@ -111,7 +160,8 @@ internal sealed class IndexedSearchTests
             Queue = queue,
             Revision = 1,
             Phase = phase,
-            NextDueMs = phase == TaskPhase.Failed ? 0 : 1 + _random.Next(1_000_000),
+            NextDueMs = phase == TaskPhase.Failed ? 0 : (1000 * Pick([1 + _random.Next(999), 300])) + Pick([0, 1, 999]),
+            NextDelayMs = phase != TaskPhase.Failed && _random.Next(20) == 0 ? _random.Next(50_000) : 0,
             FailCount = phase == TaskPhase.Failed ? 1 : 0,
             KeptFailure = phase == TaskPhase.Failed ? failure : null,
         };

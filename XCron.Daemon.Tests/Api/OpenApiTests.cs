@@ -203,6 +203,7 @@ internal sealed class OpenApiTests
             "get",
             "state type tag name_prefix url_prefix q last_run queue calendar set paused_by pause_time family match",
             [1020, 1051]),
+        ("queryProgress", "get", "id!", []),
         ("whoami", "get", "", []),
         ("listAlerts", "get", "consistency", [1050]),
         ("testAlert", "post", "address", [1040, 1041, 1051]),

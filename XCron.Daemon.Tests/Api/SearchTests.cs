@@ -76,6 +76,27 @@ internal sealed class SearchTests
     }
 
     [Test]
+    public async Task A_task_that_runs_between_two_pages_is_listed_once_also_if_a_page_is_requested_again()
+    {
+        var ids = new List<long>();
+        for (var i = 0; i < 6; i++)
+            ids.Add(await _running.CreateAsync($"tick/{i}", "http://tick/", "\"type\":1,\"format\":\"* * * * *\""));
+
+        var listed = new List<string>();
+        for (var cursor = ""; cursor is not null && listed.Count <= ids.Count;)
+        {
+            var query = $"{Path}?name_prefix=tick/&order=next_run&limit=2{(cursor == "" ? "" : $"&cursor={cursor}")}";
+            await Host.GetAsync(query);
+            var page = await Host.GetAsync(query);
+            listed.AddRange(NamesOf(page));
+            cursor = page.Data.GetProperty("next_cursor").GetString();
+            ids.ForEach(id => _running.Run(id));
+        }
+
+        Assert.That(listed, Is.EqualTo(ids.Select(static (_, i) => $"tick/{i}")));
+    }
+
+    [Test]
     public async Task A_partial_search_in_another_order_ends_in_time_and_says_so()
     {
         for (var i = 0; i < 1100; i++)

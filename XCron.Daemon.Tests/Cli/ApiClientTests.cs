@@ -30,6 +30,7 @@ internal sealed class ApiClientTests
     private static readonly Terminal Silent = new(Stream.Null, Stream.Null, Stream.Null, TimeProvider.System);
 
     private readonly ConcurrentQueue<string> _asked = [];
+    private readonly TaskCompletionSource _longCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private WebApplication _server = null!;
     private volatile bool _hasBegun;
     private volatile bool _isAskedWho;
@@ -296,6 +297,42 @@ internal sealed class ApiClientTests
         Assert.That(tasks.Select(static task => task.Data.TaskId), Is.EqualTo(new[] { "1", "2", "3" }));
     }
 
+    [Test]
+    public async Task A_long_call_shows_its_progress_and_outlasts_its_timeout_while_it_moves_on()
+    {
+        var (clock, errors) = (new ManualClock(0), new MemoryStream());
+        var terminal = new Terminal(Stream.Null, Stream.Null, errors, clock) { ErrorWidth = 80 };
+        using var api = new ApiClient(SettingsOf("long"), terminal, clock, CancellationToken.None);
+        var request = ApiRequest.Post("changeTasks", new JsonObject(), isRepeatable: false);
+
+        var call = api.SendAsync<ProgressResponse>(request with { Tasks = 20, Timeout = TimeSpan.FromSeconds(4) });
+        await clock.TimerWithinAsync(1000);
+        for (var tasks = 1; tasks <= 10; tasks++)
+        {
+            // The clock moves only after the last figure was shown, so a busy machine is no silence.
+            var shown = $" {tasks} task";
+            clock.Advance(1000);
+            await Eventually.HoldsAsync(() => Task.FromResult(Text().Contains(shown)), Text);
+        }
+
+        _longCall.SetResult();
+
+        Assert.That((await call).Data.Tasks, Is.EqualTo(10));
+        Assert.That(Text(), Does.Contain("50%  Went through 10 tasks"));
+
+        string Text() => Encoding.UTF8.GetString(errors.ToArray());
+    }
+
+    /// <summary>Each question finds the call one task further.</summary>
+    private async Task RespondToLongCallAsync(HttpContext context, Guid id)
+    {
+        if (context.Request.Headers.ContainsKey(ProgressResponse.Header))
+            await _longCall.Task;
+        else if (context.Request.Query.ContainsKey("id"))
+            _asked.Enqueue("long");
+        await ResponseWriter.DataAsync(context, id, new ProgressResponse { Tasks = _asked.Count });
+    }
+
     /// <summary>The task 1 is on both pages.</summary>
     private static Task ListTasksAsync(HttpContext context, Guid id)
     {
@@ -355,9 +392,9 @@ internal sealed class ApiClientTests
     private async Task RespondAsync(HttpContext context)
     {
         var (path, id) = (context.Request.Path.Value!.Split('/'), Guid.NewGuid());
-        if (context.Request.Query.ContainsKey("order"))
+        if (path[1] == "long" || context.Request.Query.ContainsKey("order"))
         {
-            await ListTasksAsync(context, id);
+            await (path[1] == "long" ? RespondToLongCallAsync(context, id) : ListTasksAsync(context, id));
             return;
         }
 

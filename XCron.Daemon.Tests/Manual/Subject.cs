@@ -9,7 +9,7 @@ internal sealed record Subject(string Page, string Title, params string[] Calls)
             "tasks.md", "Creating and changing tasks",
             "createTask", "createTasks", "updateTask", "deleteTask", "pauseTask", "resumeTask", "runTask"),
         new("queries.md", "Looking up tasks and runs", "queryTask", "listTasks", "listRuns"),
-        new("bulk.md", "Changing many tasks", "changeTasks", "apply"),
+        new("bulk.md", "Changing many tasks", "changeTasks", "queryProgress", "apply"),
         new(
             "runs.md", "Reports and repairs",
             "reportRun", "cancelRun", "retryRun", "dismissRun", "runFailed", "backfill"),

@@ -86,6 +86,7 @@ internal sealed class MarkedRequests(string host)
         "testAlert" => ["{}"],
         "queryTask" => ["name=failing", "name=batch", "name=job/a", "name=order/1"],
         "listRuns" => ["", "name=failing", "name=working", "name=batch", "name=job/a", "name=job/b"],
+        "queryProgress" => ["id=1"],
         "previewSchedule" => ["format=@daily"],
         "listUpcoming" or "timeline" => ["from=-1h&to=%2B1h&step=600"],
         "listQueues" or "listCalendars" or "listTasks" or "listFamilies" or "listHistory" or "listChanges" or "export"

@@ -143,6 +143,35 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
     }
 
     [Test]
+    public async Task A_long_action_shows_its_progress_until_its_result_comes()
+    {
+        await CreateAsync("job", 2, "@yearly");
+        var (id, mayEnd) = ("", new TaskCompletionSource());
+        await Tab.Page.RouteAsync("**/xcron/changeTasks", async route =>
+        {
+            if (!route.Request.PostData!.Contains("dry_run"))
+            {
+                id = route.Request.Headers["progress-id"];
+                await mayEnd.Task;
+            }
+
+            await route.ContinueAsync();
+        });
+        await Tab.Page.RouteAsync("**/xcron/queryProgress?*", route => route.Request.Url.EndsWith($"id={id}")
+            ? route.FulfillAsync(new() { Body = """{"code":0,"data":{"tasks":1}}""" })
+            : route.ContinueAsync());
+        await Tab.GoToAsync("/tasks?type=1");
+        await Tab.Page.Locator("#tasks thead input").CheckAsync();
+
+        await Tab.Button("Pause").ClickAsync();
+        await Tab.SeesAsync("1 of 2 tasks.");
+        mayEnd.SetResult();
+
+        await Tab.SeesAsync("Paused 2");
+        Assert.That(await Tab.Page.Locator(".notices").InnerTextAsync(), Does.Not.Contain("1 of 2"));
+    }
+
+    [Test]
     public async Task A_double_click_on_Pause_does_not_press_Resume()
     {
         await CreateAsync("job", 1, "@yearly");

@@ -102,6 +102,9 @@ internal sealed class ApiClient(
                 body!.Headers.ContentEncoding.Add("gzip");
             using var message = new HttpRequestMessage(
                 body is null ? HttpMethod.Get : HttpMethod.Post, node + request.PathAndQuery) { Content = body };
+            await using var progress = request.Tasks is null
+                ? null
+                : new ProgressWatch(_clients[index], message, request, watch, terminal, time);
             try
             {
                 var response = await _clients[index].SendAsync(

@@ -37,6 +37,9 @@ internal sealed record ApiRequest(string Call)
     /// </summary>
     public TimeSpan Timeout { get; init; } = WriteTimeout;
 
+    /// <summary>Null for a short call. For a long one, how many tasks it will go through, or 0 if unknown.</summary>
+    public long? Tasks { get; init; }
+
     /// <summary>How a person finds out whether this change was made.</summary>
     public string HowToCheck => Call switch
     {

@@ -156,6 +156,15 @@ internal sealed record MemberChangeResponse
     public IReadOnlyList<Wording>? Warnings { get; init; }
 }
 
+internal sealed record ProgressResponse
+{
+    /// <summary>Gives a call the id under which queryProgress finds it.</summary>
+    public const string Header = "Progress-Id";
+
+    [Description("How many tasks the call has gone through. Missing if this node has no such call of your key.")]
+    public long? Tasks { get; init; }
+}
+
 internal sealed record WhoAmIResponse
 {
     [Description("The role of the key or token: none, read, operate, write or admin.")]

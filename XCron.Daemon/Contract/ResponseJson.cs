@@ -129,6 +129,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(TaskEvent))]
 [JsonSerializable(typeof(TaskListResponse))]
 [JsonSerializable(typeof(TimelineResponse))]
+[JsonSerializable(typeof(ProgressResponse))]
 [JsonSerializable(typeof(WhoAmIResponse))]
 internal sealed partial class ResponseTypes : JsonSerializerContext;
 

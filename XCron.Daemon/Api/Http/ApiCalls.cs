@@ -118,11 +118,19 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 ChangeTasksOperation.Fields,
-                static scope => new ChangeTasksOperation(scope.State, scope.Settings, scope.Budget)),
+                static scope => new ChangeTasksOperation(scope.State, scope.Settings, scope.Budget, scope.LongCalls)),
             IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [ApiCode.BadType, ApiCode.Conflict, .. WriteCodes],
+        });
+
+    public static readonly ApiCall QueryProgress = Declare(
+        new("/xcron/queryProgress", ApiRole.Read, "Shows how far a call of changeTasks or runFailed has come.")
+        {
+            Binding = Pipeline.Get(
+                QueryProgressOperation.Parameters, static scope => new QueryProgressOperation(scope.LongCalls)),
+            ServesPrefix = true,
         });
 
     public static readonly ApiCall Apply = Declare(
@@ -184,7 +192,8 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 RunFilter.Fields,
-                static scope => new RunFailedOperation(scope.State, scope.Settings, scope.Budget, scope.Parts.Runs)),
+                static scope => new RunFailedOperation(
+                    scope.State, scope.Settings, scope.Budget, scope.Parts.Runs, scope.LongCalls)),
             IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,
@@ -282,7 +291,7 @@ internal static class ApiCalls
             Binding = Pipeline.Get(
                 ListTasksOperation.Parameters,
                 static scope => new ListTasksOperation(
-                    scope.State, scope.Parts.Runs, scope.Parts.Cluster, scope.Settings)),
+                    scope.State, scope.Parts.Runs, scope.Parts.Cluster, scope.Settings, scope.Listings)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
         });

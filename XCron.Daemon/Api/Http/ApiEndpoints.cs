@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Cluster;
@@ -38,6 +39,7 @@ internal sealed class ApiEndpoints
     private readonly ConcurrentDictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes = new();
     private readonly StatsOperation _stats;
     private readonly Authors _authors;
+    private readonly OpenListings _listings = new();
     private readonly RequestIds _requestIds;
 
     public ApiEndpoints(ApiParts parts)
@@ -161,7 +163,7 @@ internal sealed class ApiEndpoints
 
     private Dictionary<string, Route> RoutesOn(ApiParts parts)
     {
-        var scope = new CallScope(parts, _stats, Reports, Events, _authors);
+        var scope = new CallScope(parts, _stats, Reports, Events, _authors, _listings);
         return ApiCalls.All.ToDictionary(
             static call => call.Path,
             call => new Route(call, EndpointOf(call), call.ServesPrefix ? null : parts.State.Guard?.WholeCluster),

@@ -58,7 +58,7 @@ internal static class CallRemarks
             "A finished task is removed after completed_retention, unless it has followers, a set or unresolved runs.",
         "listFamilies" =>
             "An id is a word of digits, a word of at least 8 characters with a digit, or a UUID. A task without a name "
-            + "goes by its URL. The call reads all tasks, so do not poll it each second if you have millions.",
+            + "goes by its URL. With a filter such as q or tag, the call reads all tasks, so do not poll it.",
         "listRuns" =>
             "A task remembers keep_runs runs. The cluster remembers its latest 10,000 runs, and as many failed ones. "
             + "If complete is false, a run that is missing may have taken place.",

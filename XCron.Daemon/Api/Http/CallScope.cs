@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Operations.Cluster;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Node.Overview;
@@ -12,11 +13,12 @@ namespace XCron.Daemon.Api.Http;
 
 /// <summary>
 /// The dependencies from which <see cref="ApiCalls"/> creates operations. There is one scope for the whole cluster, and
-/// one for each prefix of a key. All scopes share Stats, Reports, Events and Authors. In the scope of a prefix, the
-/// state and the runs in Parts are limited to that prefix.
+/// one for each prefix of a key. All scopes share Stats, Reports, Events, Authors and Listings. In the scope of a
+/// prefix, the state and the runs in Parts are limited to that prefix.
 /// </summary>
 internal sealed record CallScope(
-    ApiParts Parts, StatsOperation Stats, ReportThrottle Reports, EventFeed Events, Authors Authors)
+    ApiParts Parts, StatsOperation Stats, ReportThrottle Reports, EventFeed Events, Authors Authors,
+    OpenListings Listings)
 {
     public StateAccess State => Parts.State;
 
@@ -31,6 +33,8 @@ internal sealed record CallScope(
     public TaskValidator Validator { get; } = new(Parts.State, Parts.Settings);
 
     public ComingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);
+
+    public LongCalls LongCalls { get; } = new();
 
     public MemberOperation Members(MemberAction action) =>
         new(State, Parts.Cluster, Parts.ChangeMembers, action);

@@ -24,6 +24,8 @@ internal sealed class HttpCaller(HttpContext context, ApiKeys keys) : ICaller
 
     public Zone? Zone => ZoneCatalog.TryFind($"{context.Request.Headers["Time-Zone"]}", out var zone) ? zone : null;
 
+    public string ProgressId => $"{context.Request.Headers[ProgressResponse.Header]}";
+
     public bool HasSentQuery => QueryParameters.ReadNone(context.Request.QueryString) is not null;
 
     /// <summary>The first supported language in the order of the request, or English.</summary>

@@ -59,6 +59,9 @@ internal interface ICaller
     /// <summary>The zone in which the caller wants to read times. Null if it names none, or an unknown one.</summary>
     Zone? Zone { get; }
 
+    /// <summary>The id under which the caller wants to follow this call. Empty if it has sent none.</summary>
+    string ProgressId { get; }
+
     /// <summary>
     /// Whether the URL has a query. An operation with <see cref="BodyRules.ToleratesQuery"/> then warns that it is
     /// ignored.

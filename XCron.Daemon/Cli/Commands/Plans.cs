@@ -9,7 +9,10 @@ namespace XCron.Daemon.Cli.Commands;
 /// </summary>
 internal static class Plans
 {
-    /// <summary>A change of millions of tasks is one call. The client still notices at once if the node dies.</summary>
+    /// <summary>
+    /// How long a bulk call may show no progress. Behind a load balancer, it may never show any. The client still
+    /// notices at once if the node dies.
+    /// </summary>
     private static readonly TimeSpan BulkTimeout = TimeSpan.FromHours(1);
 
     /// <summary>The warnings of the response are shown.</summary>
@@ -43,7 +46,7 @@ internal static class Plans
         fields["action"] = action;
         if (until is not null)
             fields["until"] = until.ToApi();
-        return ApiRequest.Post("changeTasks", fields, isRepeatable: false) with { Timeout = BulkTimeout };
+        return ApiRequest.Post("changeTasks", fields, isRepeatable: false) with { Timeout = BulkTimeout, Tasks = 0 };
     }
 
     /// <summary>Asks, and changes what the plan has counted. --yes agrees to all that the filters find.</summary>
@@ -51,6 +54,7 @@ internal static class Plans
         this Invocation cli, ApiRequest request, ChangeTasksResponse plan, string question)
     {
         cli.ShowEffects(plan.Preview);
+        request = request with { Tasks = plan.Changed + plan.Unchanged + plan.Refused };
         if (!cli.Asks)
             return (await cli.Api.SendAsync<ChangeTasksResponse>(request)).Data;
         if (plan.Plan is not { } token)

@@ -16,6 +16,8 @@ namespace XCron.Daemon.Node.Overview;
 /// </summary>
 internal sealed class GuardedTasks(ITaskReader all, NamePrefix prefix) : ITaskReader
 {
+    private readonly NameRange _ownNames = NameRange.Of(Encoding.UTF8.GetBytes(prefix.Text));
+
     public LogIndex Applied => all.Applied;
 
     public ClusterVersion Version => all.Version;
@@ -127,8 +129,11 @@ internal sealed class GuardedTasks(ITaskReader all, NamePrefix prefix) : ITaskRe
         }
     }
 
-    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
-        all.TryFindNamed(shard, after, filter, names.Within(NameRange.Of(Encoding.UTF8.GetBytes(prefix.Text))), ids);
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
+        all.TryFindNamed(shard, after, filter, names?.Within(_ownNames) ?? _ownNames, ids);
+
+    /// <summary>A group can have the tasks of several teams.</summary>
+    public bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found) => false;
 
     public FrozenTasks Freeze() => Refuse<FrozenTasks>();
 

@@ -172,8 +172,14 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter) =>
         _tables.Tasks.CopyFrames(shard, after, frames, filter);
 
-    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
         _tables.Tasks.TryFindNamed(shard, after, filter, names, ids);
+
+    public bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found)
+    {
+        _tables.Tasks.GroupAlike(shard, filter, found);
+        return true;
+    }
 
     public FrozenTasks Freeze() => _tables.Tasks.Freeze();
 

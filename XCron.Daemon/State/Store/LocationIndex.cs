@@ -6,7 +6,7 @@ namespace XCron.Daemon.State.Store;
 /// <summary>
 /// Finds a task in its shard: it maps the task's id to the location of its frame in <see cref="FramePages"/>. It is a
 /// list sorted by id, cut into blocks so that an insert moves few entries. Ids usually rise, so a create appends to the
-/// last block, and each task needs 18 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
+/// last block, and each task needs 19 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// Each entry also has the <see cref="ScanKeys"/> of its task. So the tasks that are due soon, periodic, paused or in
@@ -31,6 +31,10 @@ internal sealed class LocationIndex
 
     /// <summary>The memory that it takes.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>All entries, sorted by id.</summary>
+    public IEnumerable<ArraySegment<Entry>> Blocks =>
+        _blocks.Select(static block => new ArraySegment<Entry>(block.Entries, 0, block.Count));
 
     /// <summary>The id of the last task, or 0.</summary>
     public TaskId Last => _blocks is [.., var last] ? last.Entries[last.Count - 1].Task : default;
@@ -102,27 +106,22 @@ internal sealed class LocationIndex
     /// </summary>
     public int CopyAfter(ref TaskId after, Span<uint> locations, in ScanFilter filter)
     {
-        var (dueBySecond, traits, queue, lastId) =
-            (filter.DueByMs / 1000, filter.Traits, filter.Queue, filter.LastId.Value);
+        var lastId = filter.LastId.Value;
         var blockIndex = Math.Max(0, BlockOf(after));
         var position = _blocks.Count == 0 ? 0 : _blocks[blockIndex].Find(after);
         position = position < 0 ? ~position : position + 1;
         var copied = 0;
         for (; blockIndex < _blocks.Count && _blocks[blockIndex].Entries[0].Id <= lastId; blockIndex++, position = 0)
         {
-            if ((_blocks[blockIndex].Traits & traits) != traits)
+            if ((_blocks[blockIndex].Traits & filter.Traits) != filter.Traits)
                 continue;
             var rest = _blocks[blockIndex].Entries.AsSpan(position, _blocks[blockIndex].Count - position);
             foreach (ref readonly var entry in rest)
             {
                 if (entry.Id > lastId)
                     return copied;
-                if (entry.DueSecond > dueBySecond || (entry.Traits & traits) != traits
-                    || (queue is not null && entry.Queue != queue))
-                {
+                if (!entry.Passes(filter))
                     continue;
-                }
-
                 locations[copied++] = entry.Location;
                 after = entry.Task;
                 if (copied == locations.Length)
@@ -141,9 +140,6 @@ internal sealed class LocationIndex
             tasks -= found;
         return tasks < 0;
     }
-
-    public IEnumerable<TaskId> Ids() =>
-        _blocks.SelectMany(static block => block.Entries.Take(block.Count), static (_, entry) => entry.Task);
 
     /// <summary>Returns all locations, sorted by task id.</summary>
     public uint[] ToArray()
@@ -251,8 +247,8 @@ internal sealed class LocationIndex
         _blocks.RemoveAt(blockIndex);
     }
 
-    [StructLayout(LayoutKind.Sequential, Pack = 2)]
-    private readonly struct Entry(TaskId task, uint location, ScanKeys keys)
+    [StructLayout(LayoutKind.Sequential, Pack = 1)]
+    internal struct Entry(TaskId task, uint location, ScanKeys keys)
     {
         public long Id { get; } = task.Value;
 
@@ -264,13 +260,21 @@ internal sealed class LocationIndex
 
         public byte Queue { get; } = keys.Queue;
 
-        public TaskId Task => new(Id);
+        /// <summary>Belongs to <see cref="TaskKinds"/>. It is 0 after each change of the task.</summary>
+        public byte Kind { get; set; }
+
+        public readonly TaskId Task => new(Id);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public readonly bool Passes(in ScanFilter filter) =>
+            (Traits & filter.Traits) == filter.Traits && DueSecond * 1000L <= filter.DueByMs
+            && (filter.Queue is null || Queue == filter.Queue);
     }
 
     private sealed class Block
     {
         private const int FirstEntries = 8;
-        private const int EntryBytes = 18;
+        private const int EntryBytes = 19;
 
         private Entry[] _entries = [];
 

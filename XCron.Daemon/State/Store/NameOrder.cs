@@ -53,7 +53,8 @@ internal sealed class NameOrder(LocationIndex locations, FramePages pages)
     {
         if (_sorted is null)
         {
-            var tasks = locations.Ids().Select(id => (Name: NameOf(id).ToArray(), Id: id)).ToArray();
+            var tasks = locations.Blocks.SelectMany(static block => block)
+                .Select(entry => (Name: pages[entry.Location].Definition.Utf8Name.ToArray(), Id: entry.Task)).ToArray();
             Array.Sort(tasks, static (left, right) => Compare(left.Name, left.Id, right.Name, right.Id));
             return _sorted = [.. tasks.Select(static task => task.Id)];
         }

@@ -16,8 +16,9 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     // A cache of decoded records, for some tasks with an attempt in progress. The pages have these tasks too.
     private readonly ClaimedRecords _claimed = new();
 
-    // Null until a reader asks for names.
+    // Each is null until a reader needs it.
     private NameOrder? _names;
+    private TaskKinds? _kinds;
 
     // Written under the lock, read without it.
     private int _count;
@@ -99,6 +100,12 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
             ids.AddRange(named);
             return true;
         }
+    }
+
+    public void GroupAlike(in ScanFilter filter, AlikeTasks found)
+    {
+        lock (_lock)
+            (_kinds ??= new(_locations, _pages)).Group(filter, found);
     }
 
     public void Put(TaskRecord record, ReadOnlySpan<FrozenTasks> freezes)

@@ -75,11 +75,15 @@ internal sealed class TaskStore
         _shards[shard.Value].CopyFrames(after, frames, filter);
 
     /// <summary>
-    /// Adds the ids of a shard's tasks in a range of names to a list, in any order. Returns false instead if it is
-    /// cheaper to read all tasks after the id that pass the filter.
+    /// Adds the ids of a shard's tasks in a range of names to a list, in any order. Returns false instead without
+    /// a range, or if it is cheaper to read all tasks after the id that pass the filter.
     /// </summary>
-    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids) =>
-        _shards[shard.Value].TryFindNamed(after, filter, names, ids);
+    public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
+        names is not null && _shards[shard.Value].TryFindNamed(after, filter, names.Value, ids);
+
+    /// <inheritdoc cref="TaskKinds.Group"/>
+    public void GroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found) =>
+        _shards[shard.Value].GroupAlike(filter, found);
 
     public void Put(TaskRecord record) => ShardOf(record.Id).Put(record, _freezes);
 

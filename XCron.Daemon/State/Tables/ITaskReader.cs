@@ -28,7 +28,10 @@ internal interface ITaskReader : ITaskLookup
     int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, in ScanFilter filter);
 
     /// <inheritdoc cref="TaskStore.TryFindNamed"/>
-    bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, in NameRange names, List<TaskId> ids);
+    bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids);
+
+    /// <summary>Groups the tasks of a shard, see <see cref="TaskKinds"/>. False if this reader cannot.</summary>
+    bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found);
 
     /// <summary>All tasks as they are now. Needs memory only for tasks that change until it is disposed.</summary>
     FrozenTasks Freeze();

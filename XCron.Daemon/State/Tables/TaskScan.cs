@@ -113,7 +113,7 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
 
     private bool TryFindNamed(ShardId shard)
     {
-        if (Names is not { } names || !tasks.TryFindNamed(shard, _after, Filter, names, _named))
+        if (!tasks.TryFindNamed(shard, _after, Filter, Names, _named))
             return false;
         _named.RemoveAll(id => id.Value <= _after.Value || id.Value > Filter.LastId.Value);
         _named.Sort();

@@ -215,6 +215,10 @@ interface ChangeTasksAnswer {
   preview?: PlanPreview; warnings?: string[];
 }
 
+interface QueryProgressAnswer {
+  tasks?: number;
+}
+
 interface ApplyAnswerErrors {
   kind: string; index: number | null; name: string | null; field: string | null; code: number; reason?: string;
   message: string; duplicate_of?: number;
@@ -469,14 +473,15 @@ interface WhoamiAnswer {
 interface Answers {
   createTask: CreateTaskAnswer; createTasks: CreateTasksAnswer; updateTask: UpdateTaskAnswer;
   deleteTask: UpdateTaskAnswer; pauseTask: UpdateTaskAnswer; resumeTask: UpdateTaskAnswer;
-  changeTasks: ChangeTasksAnswer; apply: ApplyAnswer; runTask: UpdateTaskAnswer; retryRun: UpdateTaskAnswer;
-  dismissRun: DismissRunAnswer; backfill: BackfillAnswer; runFailed: RunFailedAnswer; reportRun: ReportRunAnswer;
-  cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer; listQueues: ListQueuesAnswer;
-  setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer;
-  queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer; listUpcoming: ListUpcomingAnswer;
-  listRuns: ListRunsAnswer; listHistory: ListHistoryAnswer; listChanges: ListChangesAnswer;
-  previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer;
-  removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer;
-  stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer;
-  testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
+  changeTasks: ChangeTasksAnswer; queryProgress: QueryProgressAnswer; apply: ApplyAnswer; runTask: UpdateTaskAnswer;
+  retryRun: UpdateTaskAnswer; dismissRun: DismissRunAnswer; backfill: BackfillAnswer; runFailed: RunFailedAnswer;
+  reportRun: ReportRunAnswer; cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer;
+  listQueues: ListQueuesAnswer; setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer;
+  listCalendars: ListCalendarsAnswer; queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer;
+  listUpcoming: ListUpcomingAnswer; listRuns: ListRunsAnswer; listHistory: ListHistoryAnswer;
+  listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer;
+  addPeer: AddPeerAnswer; removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer;
+  transferLeader: AddPeerAnswer; stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer;
+  targets: TargetsAnswer; testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer;
+  whoami: WhoamiAnswer;
 }

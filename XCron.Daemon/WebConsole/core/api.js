@@ -60,6 +60,9 @@ addEventListener('storage', event => {
   if (event.key === RememberedPlace && !sessionStorage.getItem(KeyPlace)) location.reload();
 });
 
+/** Milliseconds for which a long call may show no progress. */
+const LongWait = 120_000;
+
 /** What the key may do; a page shows nothing that it may not. `names`: the prefix that it is limited to, or empty. */
 export const may = { operate: false, write: false, admin: false, changeCalendars: false, names: '' };
 
@@ -96,9 +99,38 @@ export function post(call, body) {
   return ask(`/xcron/${call}`, { method: 'POST', body: toJson(body) });
 }
 
+/**
+ * Posts a call that can go through millions of tasks. It gives up only when the call has stopped moving on.
+ * @param {string} call @param {object} body @param {(tasks: number) => void} report Gets the progress each second.
+ * @returns {Promise<any>} The answer's data.
+ */
+export async function postLong(call, body, report) {
+  const id = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const end = new AbortController();
+  let last = { tasks: 0, at: performance.now() };
+  const asking = setInterval(async () => {
+    const { tasks } = await get('queryProgress', { id }).catch(() => ({}));
+    if (end.signal.aborted) return;
+    if (tasks > last.tasks) {
+      last = { tasks, at: performance.now() };
+      report(tasks);
+    } else if (performance.now() - last.at > LongWait) {
+      end.abort();
+    }
+  }, 1000);
+  try {
+    const headers = { 'Progress-Id': id };
+    return await ask(`/xcron/${call}`, { method: 'POST', body: toJson(body), headers, signal: end.signal });
+  } finally {
+    clearInterval(asking);
+    end.abort();
+  }
+}
+
 /** @param {string} path @param {RequestInit} request @returns {Promise<Response>} */
 export async function send(path, request) {
   const headers = new Headers({ 'Accept-Language': language, 'Time-Zone': zone(), 'Content-Type': 'application/json' });
+  new Headers(request.headers).forEach((value, name) => headers.set(name, value));
   const known = key.get();
   if (known) headers.set('Authorization', `Bearer ${known}`);
   try {
@@ -112,7 +144,7 @@ export async function send(path, request) {
 
 /** @param {string} path @param {RequestInit} request @returns {Promise<any>} */
 async function ask(path, request) {
-  const limit = /removePeer|test[CA]|runFailed|changeTasks/.test(path) ? 120_000 : 15_000; // These wait for others.
+  const limit = /removePeer|test[CA]|changeTasks/.test(path) ? LongWait : 15_000; // These wait for others.
   const response = await send(path, { signal: AbortSignal.timeout(limit), ...request });
   if (response.status === 401 && person.name) return person.renew().then(() => ask(path, request));
   const answer = await response.text().then(fromJson).catch(() => {

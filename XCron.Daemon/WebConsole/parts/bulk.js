@@ -1,7 +1,7 @@
 // An action for chosen tasks or runs, or for all that match a filter. This shows the node's plan, asks, and sends the
 // plan back in one call. The node then leaves alone a task that was edited since, and a run that has failed since.
 
-import { may, post } from '../core/api.js';
+import { may, postLong } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { dateAndClock, number, text, textOf } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure, show } from '../core/notices.js';
@@ -34,7 +34,8 @@ export async function changeMany(action, selection) {
   // The undo of a pause must not resume a task that had been paused until some time.
   const tasks = selection.tasks?.filter(task => action !== 'pause' || !task.paused || isPausedByRestore(task));
   const request = { action, ...fieldsOf({ ...selection, tasks }) };
-  const change = new Change(request, { ...selection, tasks }, await post('changeTasks', { ...request, dry_run: true }));
+  const plan = await postShown('changeTasks', { ...request, dry_run: true });
+  const change = new Change(request, { ...selection, tasks }, plan);
   return change.run();
 }
 
@@ -134,7 +135,7 @@ class Change {
   /** Sends the runs with new ids, which has a plan and a question of its own. @param {object} request */
   async #repeat(request) {
     /** @type {Answers['runFailed']} */
-    const plan = await post('runFailed', { ...request, dry_run: true });
+    const plan = await postShown('runFailed', { ...request, dry_run: true });
     const isWanted = await confirmLoss({
       title: words.repeat.title(words.runs(number(plan.started))),
       loss: words.repeat.loss,
@@ -146,7 +147,8 @@ class Change {
     if (!isWanted) return false;
 
     /** @type {Answers['runFailed']} */
-    const { started, errors, refused, warnings = [] } = await post('runFailed', { ...request, plan: plan.plan });
+    const result = await postShown('runFailed', { ...request, plan: plan.plan });
+    const { started, errors, refused, warnings = [] } = result;
     const news = firstOf(errors.map(run => words.refused(run.run_id, run.message)), refused)
       .concat(warnings.filter(warning => !plan.warnings?.includes(warning)));
     say([words.repeat.done(words.runs(number(started))), ...news].join(' · '), { kind: news.length ? 'warning' : '' });
@@ -189,10 +191,10 @@ class Change {
 
   /** The node goes on if the page is closed. @param {object} request @param {() => unknown} [undo] */
   async #send(request, undo) {
-    const close = this.plan.changed < Many ? undefined : show(words.working, { stays: true });
+    const { changed, unchanged, refused } = this.plan;
 
     /** @type {Answer} */
-    const result = await post('changeTasks', request).finally(close);
+    const result = await postShown('changeTasks', request, changed + unchanged + refused);
     const shown = this.#hasAsked ? this.plan.warnings ?? [] : [];
     const fewer = (this.plan.runs ?? 0) - (result.runs ?? 0);
     const news = [
@@ -224,6 +226,19 @@ class Change {
   #nameOf(task) {
     return nameOf(this.#rows.get(task.task_id) ?? task);
   }
+}
+
+/**
+ * Posts a long call, and shows how far it has come.
+ * @param {string} call @param {object} request @param {number} [total] For a change: how many tasks it goes through.
+ */
+function postShown(call, request, total = 0) {
+  let close = total < Many ? undefined : show(words.working, { stays: true });
+  return postLong(call, request, tasks => {
+    close?.();
+    const progress = total ? `${words.progress(number(tasks), number(total))} ${words.working}` : '';
+    close = show(progress || words.checked(number(tasks)), { stays: true });
+  }).finally(() => close?.());
 }
 
 /** @param {Pause} pause */

@@ -135,6 +135,7 @@ internal sealed class EveryCallWithPrefixTests
         [ApiCalls.TestCallback] = [$"{{{Callback}}}"],
         [ApiCalls.TestAlert] = ["{}", """{"address":1}""", """{"address":2}""", """{"address":4}"""],
         [ApiCalls.Status] = ["", "consistency=stale"],
+        [ApiCalls.QueryProgress] = ["id=1"],
         [ApiCalls.WhoAmI] = [""],
     };
 

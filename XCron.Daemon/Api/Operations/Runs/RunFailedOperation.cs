@@ -2,6 +2,7 @@ using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
@@ -19,7 +20,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// already repeated, so the request can safely be sent again.
 /// </summary>
 internal sealed class RunFailedOperation(
-    StateAccess state, ApiSettings settings, MemoryBudget budget, IRecentRuns recentRuns)
+    StateAccess state, ApiSettings settings, MemoryBudget budget, IRecentRuns recentRuns, LongCalls calls)
     : IBodyOperation<RunFilter, RunFailedResponse>
 {
     private const int MaxErrors = 10;
@@ -63,7 +64,8 @@ internal sealed class RunFailedOperation(
         var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
         tally.Warnings.Add(FamilyWarnings.WarningsOf(state.Tasks, family, static task => task.HasFailed));
         var isComplete = true;
-        var items = RunsByTask(request, () => isComplete = false)
+        using var progress = calls.Begin(caller);
+        var items = RunsByTask(request, progress, () => isComplete = false)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))
             .Select(static run => new RepairItem(run.Task, run.ScheduledMs, new RunAccount(null, run.Ended)));
         if (await planner.RunAsync(items, caller.Aborted) is { } error)
@@ -95,7 +97,7 @@ internal sealed class RunFailedOperation(
     /// cluster add the runs that a task has forgotten, and the URL that a run had before an update.
     /// </summary>
     /// <param name="noteForgotten">Called if xcron has forgotten failed runs that may match too.</param>
-    private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Action noteForgotten)
+    private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, CallProgress progress, Action noteForgotten)
     {
         var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.Selector.BeginMs;
         var recent = recentRuns.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
@@ -111,6 +113,7 @@ internal sealed class RunFailedOperation(
                 : [.. own];
             if (mayHaveForgotten && MayLackMatchingFailures(task, known, filter.Selector))
                 noteForgotten();
+            progress.AddTask();
             yield return known;
         }
 

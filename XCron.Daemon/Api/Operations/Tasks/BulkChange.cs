@@ -177,6 +177,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     {
         foreach (var task in tasks)
         {
+            request.Progress?.AddTask();
             Add(task);
             if (_steps.Count == MaxSteps && await WriteAsync() is { } error)
                 return error;

@@ -90,6 +90,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
                 continue;
 
             _matched++;
+            request.Progress?.AddTask();
             if (frame is { MayHaveFailed: true } or { Phase: TaskPhase.Expired }
                 or { Definition.Type: TaskType.Periodic })
                 return frame.ToRecord(queue: null);

@@ -22,6 +22,8 @@ internal sealed record BulkRequest(Intent Intent, TaskFilter Filter)
     /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
     public long UntilMs { get; init; }
 
+    public CallProgress? Progress { get; init; }
+
     public Plan Plan => Intent.Plan;
 
     public TaskScan Scan(ITaskReader tasks) => Only is null ? Filter.Scan(tasks) : new(tasks, Only);

@@ -14,7 +14,8 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// POST /xcron/changeTasks: changes or repairs all tasks that match a filter. It reads the request, and hands it to
 /// <see cref="BulkChange"/> (pause, resume, delete) or <see cref="BulkRepair"/> (retry, dismiss).
 /// </summary>
-internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
+internal sealed class ChangeTasksOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, LongCalls calls)
     : IBodyOperation<BulkRequest, ChangeTasksResponse>
 {
     private const int MaxTags = 16;
@@ -108,7 +109,8 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         var familyWarnings = FamilyWarnings.WarningsOf(state.Tasks, family, otherFilters.Matches);
 
         // The change goes on if the client leaves, so that its timeout does not leave half of the tasks changed.
-        var (response, error) = await ChangeAsync(request, caller);
+        using var progress = calls.Begin(caller);
+        var (response, error) = await ChangeAsync(request with { Progress = progress }, caller);
         if (response is not null && familyWarnings.Length > 0)
             response = response with { Warnings = [.. familyWarnings, .. response.Warnings ?? []] };
         return new(response, error);

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
 /// GET /xcron/listFamilies: counts the matching one-time tasks by family. A family is a name or a URL with * in place
-/// of each id, such as order/*/cancel. Each call reads the tasks, so that families cost nothing while nobody asks.
+/// of each id, such as order/*/cancel. Each call counts the tasks, so that families cost nothing while nobody asks.
 /// </summary>
 internal sealed class ListFamiliesOperation(StateAccess state)
     : IQueryOperation<ListFamiliesOperation.Query, FamilyListResponse>
@@ -73,24 +73,22 @@ internal sealed class ListFamiliesOperation(StateAccess state)
         var tasks = 0L;
         var nowMs = state.NowMs;
 
-        using var scan = query.Filter.Scan(state.Tasks);
-        scan.DueByMs = Math.Min(scan.DueByMs, query.UntilMs);
-        while (scan.MoveNext())
+        new TaskCensus(state.Tasks, state.Time, query.Filter, query.SinceMs, stepMs: query.UntilMs - query.SinceMs)
+            .Take(query.UntilMs, Add, aborted);
+        return (families, tasks);
+
+        void Add(in TaskFrame task, int count)
         {
-            aborted.ThrowIfCancellationRequested();
-            var task = new TaskFrame(scan.Frame);
             var nextMs = TaskStates.NextRunMs(task);
             var isInRange = query.SinceMs <= nextMs && nextMs < query.UntilMs;
-            if (!isInRange || task.Definition.Type != TaskType.OneShot || !query.Filter.Matches(task))
-                continue;
+            if (!isInRange || task.Definition.Type != TaskType.OneShot)
+                return;
 
-            tasks++;
+            tasks += count;
 
             // If there is no room for another family, the task counts only in other_tasks.
-            families.Find(task.Definition)?.Add(task, TaskStates.Of(task, nowMs), nextMs);
+            families.Find(task.Definition)?.Add(task, count, TaskStates.Of(task, nowMs), nextMs);
         }
-
-        return (families, tasks);
     }
 
     internal sealed record Query(
@@ -109,12 +107,12 @@ internal sealed class ListFamiliesOperation(StateAccess state)
         private long _retrying;
         private long _nextMs;
 
-        public void Add(in TaskFrame task, string state, long nextMs)
+        public void Add(in TaskFrame task, int count, string state, long nextMs)
         {
             if (_tasks == 0)
                 _sample = (task.Id, task.Definition.Name);
-            _tasks++;
-            CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _)++;
+            _tasks += count;
+            CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _) += count;
             NoteNext(nextMs);
             if (!task.MayHaveFailed)
                 return;

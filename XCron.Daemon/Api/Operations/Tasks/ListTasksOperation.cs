@@ -15,7 +15,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// a <see cref="TaskCursor"/> says where the next page begins.
 /// </summary>
 internal sealed class ListTasksOperation(
-    StateAccess state, IRecentRuns recentRuns, IClusterView clusterView, ApiSettings settings)
+    StateAccess state, IRecentRuns recentRuns, IClusterView clusterView, ApiSettings settings, OpenListings listings)
     : IQueryOperation<ListTasksRequest, TaskListResponse>
 {
     private const string Order = "order";
@@ -65,11 +65,12 @@ internal sealed class ListTasksOperation(
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
         var after = default(TaskCursor?);
+        var page = default(ListingPage);
         var order = TaskOrder.Id;
         var limit = 0;
         var consistency = default(ReadConsistency);
         var error = TaskFilter.Read(query, state.Time, out var filter)
-            ?? ReadOrderAndCursor(query, out order, out after)
+            ?? ReadOrderAndCursor(query, out order, out after, out page)
             ?? PageLimit.Read(query, out limit)
             ?? RequireOnly("true", Partial, query)
             ?? RequireOnly("missing", Predecessor, query)
@@ -77,6 +78,7 @@ internal sealed class ListTasksOperation(
             ?? ReadConsistency.Read(query, out consistency);
         request = error is not null ? null : new ListTasksRequest(filter!, order, after, limit, consistency)
         {
+            Page = page,
             IsPartial = query[Partial] is not null,
             IsPredecessorMissing = query[Predecessor] is not null,
             HasBrokenNeeds = query[Needs] is not null,
@@ -89,15 +91,26 @@ internal sealed class ListTasksOperation(
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
 
-        var search = new TaskSearch(state.Tasks, request.Filter, request.Order, request.After, request.Limit);
+        var search = new TaskSearch(state.Tasks, request.Filter, request.Order, request.After, request.Limit)
+        {
+            WasListed = request.Order == TaskOrder.NextRun ? task => listings.WasListed(request.Page, task) : null,
+        };
         var page = CandidatesOf(request) is { } ids ? FindAmong(search, ids) : Find(search, request.IsPartial);
         var audience = caller.Audience;
         return new TaskListResponse
         {
             Tasks = page.Tasks.Select(task => _presenter.Of(task, audience)),
-            NextCursor = page.Next?.ToCursor(),
+            NextCursor = CursorAfter(page, request),
             Complete = page.IsComplete ? null : false,
         };
+    }
+
+    private string? CursorAfter(TaskPage page, ListTasksRequest request)
+    {
+        if (page.Next is not { Order: TaskOrder.NextRun } next)
+            return page.Next?.ToCursor();
+        listings.Add(request.Page, page.Tasks);
+        return request.Page.CursorOfNext(next);
     }
 
     private TaskPage Find(TaskSearch search, bool isPartial)
@@ -146,9 +159,11 @@ internal sealed class ListTasksOperation(
     private static ApiError? RequireOnly(string allowed, string parameter, QueryValues values) =>
         values[parameter] is { } given && given != allowed ? values.Refuse(parameter, given) : null;
 
-    private static ApiError? ReadOrderAndCursor(QueryValues values, out TaskOrder order, out TaskCursor? after)
+    private static ApiError? ReadOrderAndCursor(
+        QueryValues values, out TaskOrder order, out TaskCursor? after, out ListingPage page)
     {
         after = null;
+        page = ListingPage.First();
         order = values[Order] switch
         {
             null or "id" => TaskOrder.Id,
@@ -162,8 +177,9 @@ internal sealed class ListTasksOperation(
             return values.Refuse(Order, values[Order]!);
         if (values[Cursor] is not { } cursor)
             return null;
+        page = ListingPage.TakeFrom(ref cursor);
         if (!TaskCursor.TryRead(cursor, order, out var position))
-            return values.Refuse(Cursor, cursor);
+            return values.Refuse(Cursor, values[Cursor]!);
         after = position;
         return null;
     }
@@ -172,6 +188,8 @@ internal sealed class ListTasksOperation(
 internal sealed record ListTasksRequest(
     TaskFilter Filter, TaskOrder Order, TaskCursor? After, int Limit, ReadConsistency Consistency)
 {
+    public ListingPage Page { get; init; }
+
     public bool IsPartial { get; init; }
 
     public bool IsPredecessorMissing { get; init; }

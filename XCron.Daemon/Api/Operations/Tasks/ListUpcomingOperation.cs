@@ -52,19 +52,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         var periodic = new PeriodicRows(state, request, sinceMs);
         var families = new FamilyRows(request, sinceMs);
 
-        using var scan = request.Filter.Scan(state.Tasks);
-        scan.DueByMs = Math.Min(scan.DueByMs, request.Steps.ToMs);
-        while (scan.MoveNext())
-        {
-            caller.Aborted.ThrowIfCancellationRequested();
-            var task = new TaskFrame(scan.Frame);
-            if (task.NextDueMs == 0 || task.NextDueMs >= request.Steps.ToMs || !request.Filter.Matches(task))
-                continue;
-            if (task.Definition.Type == TaskType.Periodic)
-                periodic.Add(task);
-            else
-                families.Add(task);
-        }
+        new TaskCensus(state.Tasks, state.Time, request.Filter, request.Steps.FromMs, request.Steps.StepMs)
+            .Take(request.Steps.ToMs, Add, caller.Aborted);
 
         var language = caller.Audience.Language;
         UpcomingRow[] tasks = [.. periodic.ToRows(language, settings.DefaultZone).Take(request.Limit + 1)];
@@ -75,6 +64,16 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             Families = once.Take(request.Limit),
             More = Math.Max(tasks.Length, once.Length) > request.Limit,
         });
+
+        void Add(in TaskFrame task, int count)
+        {
+            if (task.NextDueMs == 0 || task.NextDueMs >= request.Steps.ToMs)
+                return;
+            if (task.Definition.Type == TaskType.Periodic)
+                periodic.Add(task);
+            else
+                families.Add(task, count);
+        }
     }
 
     private static UpcomingRow RowOf(TaskId id, EncodedDefinition task) => new()
@@ -201,14 +200,14 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         private readonly FamilyGroups<FamilyRuns> _families =
             new(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted);
 
-        public void Add(in TaskFrame task)
+        public void Add(in TaskFrame task, int count)
         {
             var dueMs = task.Phase == TaskPhase.Paused ? AfterPause(task.ToRecord(queue: null)) : task.NextDueMs;
             if (dueMs < sinceMs || dueMs >= query.Steps.ToMs || _families.Find(task.Definition) is not { } family)
                 return;
 
             family.First ??= RowOf(task.Id, task.Definition);
-            family.Add(query.Steps.EndOfStep(dueMs), dueMs, runs: 1);
+            family.Add(query.Steps.EndOfStep(dueMs), dueMs, runs: count);
         }
 
         public IEnumerable<UpcomingRow> ToRows() =>

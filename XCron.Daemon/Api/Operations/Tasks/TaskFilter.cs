@@ -134,6 +134,9 @@ internal sealed record TaskFilter
     /// <summary>The clock, which is required to filter by state: a task that is due can count as waiting.</summary>
     public TimeProvider? Time { get; init; }
 
+    /// <summary>Whether it selects by nothing but the type, the state and the last run.</summary>
+    public bool IsOnlyByState => !NeedsPause && !(this with { Type = null }).NeedsDefinition;
+
     /// <summary>The traits that all matching tasks have. Only periodic tasks have a calendar or a set.</summary>
     private TaskTraits Traits =>
         (Type == TaskType.Periodic || Calendar is not null || Set is not null ? TaskTraits.Periodic : TaskTraits.None)

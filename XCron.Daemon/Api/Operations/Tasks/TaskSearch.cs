@@ -38,6 +38,9 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
 
     public TaskOrder Order => order;
 
+    /// <summary>Whether a task was on an earlier page, although it now comes after the cursor.</summary>
+    public Predicate<TaskId>? WasListed { get; init; }
+
     /// <summary>
     /// The key of the tasks that the order does not tell apart, such as those without a name. They are the rest: they
     /// come last, by id. In the order of ids, all tasks are the rest.
@@ -174,7 +177,8 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     {
         if (!_first.Wants(position))
             return false;
-        if ((after is null || position.CompareTo(after.Value) > 0) && filter.Matches(task))
+        var isAfterCursor = after is null || position.CompareTo(after.Value) > 0;
+        if (isAfterCursor && filter.Matches(task) && WasListed?.Invoke(task.Id) != true)
         {
             position = position with { Name = position.Name.ToArray() };
             var record = task.MessageBytes <= MaxBytes / limit ? task.ToRecord(tasks.Queues.Of(task.Definition)) : null;
