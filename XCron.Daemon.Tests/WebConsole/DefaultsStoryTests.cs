@@ -101,13 +101,13 @@ internal sealed partial class DefaultsStoryTests() : StoryFixture(HttpStatusCode
         }
     }
 
-    [TestCase("")]
-    [TestCase(""", "retry": {"min_backoff": 200}""")]
-    public async Task A_periodic_run_that_a_pause_holds_can_be_tried_now_and_dismissed(string retry)
+    [TestCase("", "xcron keeps trying until")]
+    [TestCase(""", "retry": {"min_backoff": 200}""", "at most 5 attempts, or when the next run is due")]
+    public async Task A_periodic_run_that_a_pause_holds_can_be_tried_now_and_dismissed(string retry, string retries)
     {
         var id = await CreateAsync("job", Rare + retry);
         await Tab.GoToAsync($"/tasks/{id}");
-        await Tab.ClickAndConfirmAsync("Run now", "The retries also end when the next run is due");
+        await Tab.ClickAndConfirmAsync("Run now", retries);
         await Tab.SeesAsync("next attempt");
         await Tab.ClickAsync("Pause");
         await Tab.Button("Resume").WaitForAsync();

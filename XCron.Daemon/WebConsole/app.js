@@ -111,7 +111,7 @@ function drawFrame(page) {
     drawNavigation(page),
     h('main', { id: 'main', tabindex: -1, class: Boolean(whyOld) && 'old' }, page.draw()),
     !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
-    Boolean(page.waits) && h('p', { key: 'waiting', class: 'slow-answer' }, text.loading),
+    Boolean(page.waits) && h('p', { key: 'waiting', class: 'slow-answer', role: 'status' }, text.loading),
     drawNotices(whyOld),
   ];
 }
