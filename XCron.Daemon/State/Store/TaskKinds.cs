@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Store;
 
