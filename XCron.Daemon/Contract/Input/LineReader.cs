@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace XCron.Daemon.Contract.Input;
 
 /// <summary>
@@ -122,6 +124,9 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
     /// <summary>Finds the end of a value by its brackets. A JSON reader could not go on after a damaged one.</summary>
     private sealed class EndSearch
     {
+        /// <summary>Inside a value, only these bytes and quotes change the state of the search.</summary>
+        private static readonly SearchValues<byte> Marks = SearchValues.Create("{}[]\\\n"u8);
+
         private long _depth;
 
         // The depth around the field "expect" while its value is read, or 0. Version 0.4 wrote that value with the
@@ -140,6 +145,7 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         {
             for (; position < bytes.Length; position++)
             {
+                position += SkipToMark(bytes[position..^1]);
                 var next = bytes[position];
                 if (_depth <= _expectDepth)
                     _expectDepth = 0;
@@ -158,6 +164,21 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
             }
 
             return false;
+        }
+
+        /// <summary>Passes all bytes before the next of the <see cref="Marks"/>, and returns how many.</summary>
+        private int SkipToMark(ReadOnlySpan<byte> bytes)
+        {
+            if (_depth <= 0 || _isEscaped)
+                return 0;
+            var length = bytes.IndexOfAny(Marks) is >= 0 and var mark ? mark : bytes.Length;
+            if (length == 0)
+                return 0;
+
+            // No backslash is among them, so each quote begins or ends a string.
+            _isInString ^= int.IsOddInteger(bytes[..length].Count((byte)'"'));
+            _previous = bytes[length - 1];
+            return length;
         }
 
         /// <summary>

@@ -31,6 +31,18 @@ internal sealed class LineReaderTests
             $"seed {seed}");
     }
 
+    /// <summary>The search for the end of a value skips bytes only if it has several.</summary>
+    [Test]
+    public async Task Damaged_text_has_the_same_lines_whole_and_byte_by_byte([Range(1, 20)] int seed)
+    {
+        string[] parts = ["{", "{", "}", "}", "[", "]", "\"", "\"", "\\", "\n", " ", "a", "\"expect\":", "\"a\":"];
+        var text = Encoding.UTF8.GetBytes(string.Concat(new Random(seed).GetItems(parts, 3000)));
+
+        var whole = await ReadAsync(new MemoryStream(text));
+
+        Assert.That(whole, Is.EqualTo(await ReadAsync(new SingleBytes(text))), $"seed {seed}");
+    }
+
     [TestCase("")]
     [TestCase(" \r\n\uFEFF\n")]
     [TestCase("\uFEFF{}\n\n\uFEFF{}", "1 {}", "3 {}")]
@@ -78,5 +90,11 @@ internal sealed class LineReaderTests
         }
 
         await writer.CompleteAsync();
+    }
+
+    private sealed class SingleBytes(byte[] text) : MemoryStream(text)
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            base.ReadAsync(buffer[..1], cancellationToken);
     }
 }
