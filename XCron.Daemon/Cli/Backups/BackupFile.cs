@@ -21,8 +21,8 @@ internal static class BackupFile
     private static readonly int MaxLineBytes = (int)Math.Min(256 * 1024 * 1024, ClientMemory.MaxBytes - 1);
 
     /// <summary>
-    /// Writes a new file beside the target, reads it back, and only then renames it. Until the rename the target is
-    /// untouched, and after it the target is whole, also after a power cut.
+    /// Writes a new file beside the target, reads it back while it grows, and only then renames it. Until the rename
+    /// the target is untouched, and after it the target is whole, also after a power cut.
     /// </summary>
     /// <param name="path">The target. With ".gz" at its end, it is compressed.</param>
     /// <param name="download">Writes the backup into a stream.</param>
@@ -41,13 +41,14 @@ internal static class BackupFile
         try
         {
             // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
-            await using (var file = PrivateFiles.Create(temporary, FileOptions.WriteThrough, BufferBytes))
-            {
-                await using var gzip = isGzip ? new GZipStream(file, CompressionLevel.Optimal) : null;
-                await download(gzip ?? (Stream)file);
-            }
+            var file = PrivateFiles.Create(temporary, FileOptions.WriteThrough, BufferBytes);
+            var writing = WriteAsync(file, isGzip, download);
+            var checking = Task.Run(() => CheckAsync(temporary, isGzip, writing, cancellationToken), cancellationToken);
+            await ((Task)checking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-            var summary = await CheckAsync(temporary, isGzip, cancellationToken);
+            // The error of the download comes first, because it says why the file is not whole.
+            await writing;
+            var summary = await checking;
             if (await mayReplace(summary))
                 File.Move(temporary, target, overwrite: true);
             return summary;
@@ -64,7 +65,7 @@ internal static class BackupFile
     {
         try
         {
-            return (await CheckAsync(path, TextFile.IsGzip(path), cancellationToken)).Tasks;
+            return (await CheckAsync(path, TextFile.IsGzip(path), Task.CompletedTask, cancellationToken)).Tasks;
         }
         catch (Exception error) when (error is FileNotFoundException or InvalidDataException)
         {
@@ -78,7 +79,7 @@ internal static class BackupFile
         Stream file, bool isGzip, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         file.Position = 0;
-        var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
+        var reader = PipeReader.Create(file, new(bufferSize: ImportText.ReadBytes, leaveOpen: true));
         await using var text = await ExplainAsync<Stream>(new(ImportText.OpenAsync(reader, isGzip, cancellationToken)));
         using var lines = new LineReader(text, MaxLineBytes);
         while (await ExplainAsync(lines.NextAsync(cancellationToken)) is { } line)
@@ -109,7 +110,7 @@ internal static class BackupFile
         }
         catch (JsonException)
         {
-            throw new InvalidDataException($"it is {(line.IsCutOff ? "cut off" : "damaged")} in line {line.Number}");
+            throw NoJson(line);
         }
         catch (OutOfMemoryException)
         {
@@ -118,13 +119,23 @@ internal static class BackupFile
         }
     }
 
+    private static async Task WriteAsync(FileStream file, bool isGzip, Func<Stream, Task> download)
+    {
+        await using (file)
+        {
+            await using var gzip = isGzip ? new GZipStream(file, CompressionLevel.Optimal) : null;
+            await download(gzip ?? (Stream)file);
+        }
+    }
+
     /// <summary>
     /// Reads the whole file. It takes any kinds of lines, because the node can be of a later release.
     /// </summary>
     /// <exception cref="InvalidDataException">It is not a whole backup.</exception>
-    private static async Task<Summary> CheckAsync(string path, bool isGzip, CancellationToken cancellationToken)
+    private static async Task<Summary> CheckAsync(
+        string path, bool isGzip, Task writing, CancellationToken cancellationToken)
     {
-        await using var file = File.OpenRead(path);
+        await using var file = new GrowingFile(path, writing);
         await using var lines = ReadLinesAsync(file, isGzip, cancellationToken).GetAsyncEnumerator(cancellationToken);
         if (!await lines.MoveNextAsync() || KeyOf(lines.Current) != BackupLines.FirstKey)
             throw new InvalidDataException("it does not begin like a backup");
@@ -132,9 +143,9 @@ internal static class BackupFile
         for (var found = 0L; await lines.MoveNextAsync(); found++)
         {
             var line = lines.Current;
-            using var json = Parse(line);
-            if (KeyOf(line) != BackupLines.LastKey)
+            if (!IsLastLine(line))
                 continue;
+            using var json = Parse(line);
 
             // The last line counts the lines of each kind. Together they must be all lines between the first and the
             // last. The sum is a decimal, so that the numbers of a damaged file cannot overflow it.
@@ -154,6 +165,29 @@ internal static class BackupFile
 
         throw new InvalidDataException("it is cut off: its last line is missing");
     }
+
+    /// <summary>Reads the whole line, and builds no document of it.</summary>
+    /// <exception cref="InvalidDataException">The line is no JSON.</exception>
+    private static bool IsLastLine(LineReader.Line line)
+    {
+        var json = new Utf8JsonReader(line.Bytes.Span, new() { MaxDepth = ResponseJson.MaxDepth });
+        var hasTrue = false;
+        try
+        {
+            while (json.Read())
+                hasTrue |= json is { TokenType: JsonTokenType.True, CurrentDepth: 1 };
+        }
+        catch (JsonException)
+        {
+            throw NoJson(line);
+        }
+
+        // The last line has "end": true. Most other lines have no such value, and need not be read again.
+        return hasTrue && KeyOf(line) == BackupLines.LastKey;
+    }
+
+    private static InvalidDataException NoJson(LineReader.Line line) =>
+        new($"it is {(line.IsCutOff ? "cut off" : "damaged")} in line {line.Number}");
 
     /// <summary>.NET's own words for damaged gzip speak of an archive entry and its compression method.</summary>
     private static async ValueTask<T> ExplainAsync<T>(ValueTask<T> reading)
