@@ -49,7 +49,7 @@ internal sealed class FieldGroup
         {
             if (!field.IsShown(in task, view))
                 continue;
-            json.WritePropertyName(field.Name);
+            json.WritePropertyName(field.JsonName);
             field.Write(json, in task, view);
         }
     }

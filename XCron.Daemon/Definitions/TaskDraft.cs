@@ -20,6 +20,12 @@ internal struct TaskDraft
     private static readonly TaskField[] Stored =
         [.. TaskFields.All.Where(static field => field.Number != TaskField.NotStored).OrderBy(static f => f.Number)];
 
+    private static readonly TaskField?[] ByNumber =
+    [
+        .. Enumerable.Range(0, Stored[^1].Number + 1)
+            .Select(static number => Array.Find(Stored, field => field.Number == number)),
+    ];
+
     private static readonly TaskField[] WithDefault = [.. Stored.Where(static field => field.StoredDefault != 0)];
 
     /// <summary>For the index of each field, the bit of its position in <see cref="Stored"/>, or 0.</summary>
@@ -196,16 +202,9 @@ internal struct TaskDraft
 
     private static ulong Bit(TaskField field) => 1UL << field.Index;
 
-    private static TaskField StoredAs(int number)
-    {
-        foreach (var field in Stored)
-        {
-            if (field.Number == number)
-                return field;
-        }
-
-        throw new InvalidDataException($"Field {number} of TaskDefinition is not declared in {nameof(TaskFields)}.");
-    }
+    private static TaskField StoredAs(int number) =>
+        ((uint)number < ByNumber.Length ? ByNumber[number] : null)
+        ?? throw new InvalidDataException($"Field {number} of TaskDefinition is not declared in {nameof(TaskFields)}.");
 
     /// <summary>A field has either a number or bytes.</summary>
     private struct Value

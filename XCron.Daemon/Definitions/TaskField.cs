@@ -18,7 +18,9 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <summary>The number of a field that belongs to the request and not to the task.</summary>
     public const int NotStored = 0;
 
-    public string Name => name;
+    public string Name { get; } = name;
+
+    public JsonEncodedText JsonName { get; } = JsonEncodedText.Encode(name);
 
     public int Number => number;
 
@@ -102,12 +104,12 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <summary>Describes the field for error messages and OpenAPI.</summary>
     public virtual Field Describe(FieldUse use) => use switch
     {
-        FieldUse.Response => new Field(name, type)
+        FieldUse.Response => new Field(Name, type)
         {
             Doc = $"{Doc} {ShownAs}".TrimEnd(),
             IsRequired = IsRequired || (IsAlwaysShown && NotForOneShot is null),
         },
-        _ => new Field(name, type, expected)
+        _ => new Field(Name, type, expected)
         {
             Doc = (ByDefault ?? DefaultText) is { } text ? $"{Doc} By default {text}." : Doc,
             IsRequired = use == FieldUse.Create && IsRequired,

@@ -164,7 +164,7 @@ internal sealed class SecondsField(string name, int number, long leastMs, long m
         json.Seconds(Table, Position, leastMs, mostMs, out var milliseconds) && Store(ref task, milliseconds);
 
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view) =>
-        json.WriteNumberValue(Seconds(Of(in task)));
+        json.WriteSecondsValue(Of(in task));
 
     private static decimal Seconds(long milliseconds) => milliseconds / 1000m;
 }

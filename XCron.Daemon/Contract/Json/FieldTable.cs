@@ -11,6 +11,7 @@ internal sealed class FieldTable
     private const int MaxShownBytes = 64;
 
     private readonly Field[] _fields;
+    private readonly int[] _required;
 
     /// <param name="prefix">The prefix of field names in messages, such as "callback.", or empty.</param>
     /// <param name="fields">The fields. The number of a field is its position.</param>
@@ -18,6 +19,7 @@ internal sealed class FieldTable
     {
         Prefix = prefix;
         _fields = fields;
+        _required = [.. Enumerable.Range(0, fields.Length).Where(field => fields[field].IsRequired)];
         Names = Array.ConvertAll(fields, static field => field.Name);
         AllowedNames = [.. fields.Where(static field => !field.IsRefused).Select(static field => field.Name)];
     }
@@ -51,10 +53,12 @@ internal sealed class FieldTable
     public Wording Expected(int field) => _fields[field].Expected;
 
     /// <summary>The number of the field of this name, or -1.</summary>
-    public int Find(ReadOnlySpan<byte> utf8Name)
+    /// <param name="likely">Where the search begins. xcron itself writes the fields in the order of the table.</param>
+    public int Find(ReadOnlySpan<byte> utf8Name, int likely = 0)
     {
-        for (var field = 0; field < _fields.Length; field++)
+        for (var step = likely; step < likely + _fields.Length; step++)
         {
+            var field = step < _fields.Length ? step : step - _fields.Length;
             if (utf8Name.SequenceEqual(_fields[field].Utf8Name))
                 return field;
         }
@@ -69,9 +73,9 @@ internal sealed class FieldTable
     /// <summary>The error for the first required field whose bit is not in <paramref name="seen"/>, or null.</summary>
     public ApiError? FirstMissing(ulong seen)
     {
-        for (var field = 0; field < _fields.Length; field++)
+        foreach (var field in _required)
         {
-            if (_fields[field].IsRequired && (seen & (1UL << field)) == 0)
+            if ((seen & (1UL << field)) == 0)
                 return Missing(field);
         }
 

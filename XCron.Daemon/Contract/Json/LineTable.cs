@@ -1,3 +1,4 @@
+using System.Text.Json;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
@@ -23,13 +24,13 @@ internal sealed class LineTable<T>(string prefix)
     public LineTable<T> Count(string name, Func<T, long> get, Action<T, long> set) => Add(
         new(name, FieldType.Integer, FieldRefusals.FromZero("2^53")),
         target => get(target) != 0,
-        (line, target) => line.Json.WriteNumber(name, get(target)),
+        (line, target) => line.Json.WriteNumberValue(get(target)),
         (ref json, table, field, target) => json.Count(table, field, out var value) && Set(set, target, value));
 
     public LineTable<T> Integer(string name, int most, Func<T, int> get, Action<T, int> set) => Add(
         new(name, FieldType.Integer, FieldRefusals.FromZero(most)),
         target => get(target) != 0,
-        (line, target) => line.Json.WriteNumber(name, get(target)),
+        (line, target) => line.Json.WriteNumberValue(get(target)),
         (ref json, table, field, target) =>
             json.Integer(table, field, 0, most, out var value) && Set(set, target, value));
 
@@ -37,7 +38,7 @@ internal sealed class LineTable<T>(string prefix)
         Add(
             new(name, FieldType.Number, FieldRefusals.Number(least, most)),
             target => get(target) != 0,
-            (line, target) => line.Json.WriteNumber(name, get(target)),
+            (line, target) => line.Json.WriteNumberValue(get(target)),
             (ref json, table, field, target) =>
                 json.Number(table, field, least, most, out var value) && Set(set, target, value));
 
@@ -45,7 +46,7 @@ internal sealed class LineTable<T>(string prefix)
     public LineTable<T> Time(string name, Func<T, long> get, Action<T, long> set) => Add(
         new(name, FieldType.Text, FieldRefusals.UnixSeconds),
         target => get(target) != 0,
-        (line, target) => line.Json.WriteString(name, UnixTime.Format(get(target))),
+        (line, target) => line.Json.WriteTimeValue(get(target)),
         (ref json, table, field, target) => json.Time(table, field, out var value) && Set(set, target, value));
 
     /// <summary>Times in Unix milliseconds.</summary>
@@ -54,9 +55,9 @@ internal sealed class LineTable<T>(string prefix)
         target => times(target).Count > 0,
         (line, target) =>
         {
-            line.Json.WriteStartArray(name);
+            line.Json.WriteStartArray();
             foreach (var timeMs in times(target))
-                line.Json.WriteStringValue(UnixTime.Format(timeMs));
+                line.Json.WriteTimeValue(timeMs);
             line.Json.WriteEndArray();
         },
         (ref json, table, field, target) =>
@@ -72,21 +73,21 @@ internal sealed class LineTable<T>(string prefix)
     public LineTable<T> Seconds(string name, long mostMs, Func<T, long> get, Action<T, long> set) => Add(
         new(name, FieldType.Number, FieldRefusals.SecondsFromZero(mostMs / 1000)),
         target => get(target) != 0,
-        (line, target) => line.Json.WriteSeconds(name, get(target)),
+        (line, target) => line.Json.WriteSecondsValue(get(target)),
         (ref json, table, field, target) =>
             json.Seconds(table, field, 0, mostMs, out var value) && Set(set, target, value));
 
     public LineTable<T> Flag(string name, Func<T, bool> get, Action<T, bool> set) => Add(
         new(name, FieldType.Boolean, FieldRefusals.Flag),
         get,
-        (line, target) => line.Json.WriteBoolean(name, get(target)),
+        (line, target) => line.Json.WriteBooleanValue(get(target)),
         (ref json, table, field, target) => json.Boolean(table, field, out var value) && Set(set, target, value));
 
     /// <summary>A string. <paramref name="trySet"/> returns false if it is not what is expected.</summary>
     public LineTable<T> Text(string name, Wording expected, Func<T, string> get, Func<T, string, bool> trySet) => Add(
         new(name, FieldType.Text, expected),
         target => get(target).Length > 0,
-        (line, target) => line.Json.WriteString(name, get(target)),
+        (line, target) => line.Json.WriteStringValue(get(target)),
         (ref json, table, field, target) =>
             json.String(table, field, out var text) && (trySet(target, text) || json.Refuse(table, field)));
 
@@ -108,11 +109,7 @@ internal sealed class LineTable<T>(string prefix)
         where TInner : class, new() => Add(
         new(name, FieldType.Object, FieldRefusals.AnObject) { Fields = () => inner.Fields },
         target => get(target) is not null,
-        (line, target) =>
-        {
-            line.Json.WritePropertyName(name);
-            inner.Write(line, get(target)!);
-        },
+        (line, target) => inner.Write(line, get(target)!),
         (ref json, table, field, target) =>
             json.Object(table, field) && inner.Read(ref json, out var value) && Set(set, target, value));
 
@@ -122,14 +119,14 @@ internal sealed class LineTable<T>(string prefix)
         target => items(target).Count > 0,
         (line, target) =>
         {
-            line.Json.WriteStartArray(name);
+            line.Json.WriteStartArray();
             foreach (var item in items(target))
                 inner.Write(line, item);
             line.Json.WriteEndArray();
         },
         (ref json, table, field, target) => inner.ReadList(ref json, table, field, most, items(target)));
 
-    /// <summary>Adds a field of any other form.</summary>
+    /// <summary>Adds a field of any other form. <paramref name="write"/> writes only the value.</summary>
     public LineTable<T> Add(Field field, Func<T, bool> has, Action<LineWriter, T> write, JsonFieldReader<T> read)
     {
         _entries.Add(new Entry(field, has, write, read));
@@ -154,8 +151,10 @@ internal sealed class LineTable<T>(string prefix)
         line.Json.WriteStartObject();
         foreach (var entry in _entries)
         {
-            if ((line.IsBackup || !entry.IsOnlyInBackups) && entry.Has(target))
-                entry.Write(line, target);
+            if ((entry.IsOnlyInBackups && !line.IsBackup) || !entry.Has(target))
+                continue;
+            line.Json.WritePropertyName(entry.Name);
+            entry.Write(line, target);
         }
 
         line.Json.WriteEndObject();
@@ -205,6 +204,8 @@ internal sealed class LineTable<T>(string prefix)
 
     private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, JsonFieldReader<T> Read)
     {
+        public JsonEncodedText Name { get; } = JsonEncodedText.Encode(Field.Name);
+
         public bool IsOnlyInBackups { get; init; }
     }
 }

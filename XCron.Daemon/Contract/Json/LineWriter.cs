@@ -14,6 +14,9 @@ internal sealed class LineWriter : IDisposable
     private const int FlushBytes = 64 * 1024;
 
     private readonly ArrayBufferWriter<byte> _line = new();
+
+    // The lines since the last flush. Each write to a response takes a lock, so it gets many lines at once.
+    private readonly ArrayBufferWriter<byte> _lines = new();
     private readonly PipeWriter _destination;
 
     public LineWriter(PipeWriter destination, bool isBackup)
@@ -29,7 +32,7 @@ internal sealed class LineWriter : IDisposable
     public bool IsBackup { get; }
 
     /// <returns>False if the client has left.</returns>
-    public async ValueTask<bool> EndLineAsync(CancellationToken cancellationToken)
+    public ValueTask<bool> EndLineAsync(CancellationToken cancellationToken)
     {
         Json.Flush();
         Json.Reset();
@@ -41,11 +44,18 @@ internal sealed class LineWriter : IDisposable
         if (IsBackup && !Ascii.IsValid(line))
             WriteAsAscii(line);
         else
-            _destination.Write(line);
-        _destination.Write("\n"u8);
+            _lines.Write(line);
+        _lines.Write("\n"u8);
         _line.ResetWrittenCount();
-        return _destination.UnflushedBytes < FlushBytes
-            || await _destination.FlushAsync(cancellationToken) is { IsCanceled: false, IsCompleted: false };
+        return _lines.WrittenCount < FlushBytes ? new(true) : FlushAsync(cancellationToken);
+    }
+
+    /// <summary>Call this after the last line. Returns false if the client has left.</summary>
+    public async ValueTask<bool> FlushAsync(CancellationToken cancellationToken)
+    {
+        var result = await _destination.WriteAsync(_lines.WrittenMemory, cancellationToken);
+        _lines.ResetWrittenCount();
+        return result is { IsCanceled: false, IsCompleted: false };
     }
 
     public void Dispose() => Json.Dispose();
@@ -62,6 +72,6 @@ internal sealed class LineWriter : IDisposable
                 text.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:X4}");
         }
 
-        Encoding.ASCII.GetBytes(text.ToString(), _destination);
+        Encoding.ASCII.GetBytes(text.ToString(), _lines);
     }
 }

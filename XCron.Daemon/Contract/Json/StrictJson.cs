@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -29,6 +30,7 @@ internal ref struct StrictJson
     private const int MaxShownBytes = 64;
 
     private const decimal MsPerSecond = 1000;
+    private const decimal SecondsPerMs = 0.001m;
 
     /// <summary><see cref="NextField"/> remembers each field in one bit of a ulong.</summary>
     private const int MaxFields = 64;
@@ -73,7 +75,7 @@ internal ref struct StrictJson
     {
         while (NextName(out var name))
         {
-            var field = table.Find(name);
+            var field = table.Find(name, likely: BitOperations.Log2(seen));
             ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(field, MaxFields);
             if (field < 0 || (seen & (1UL << field)) != 0)
                 Fail(field < 0 ? table.Unknown(name) : table.Duplicate(field));
@@ -162,10 +164,10 @@ internal ref struct StrictJson
         if (!Scalar(out var text))
             return false;
 
-        // A single digit skips the slow parser of decimals. Every create has one, as its type.
-        if (text.Span is not [>= (byte)'0' and <= (byte)'9' and var digit])
-            return Utf8Parser.TryParse(text.Span, out value, out var read) && read == text.Length;
-        value = digit - '0';
+        // Most numbers are whole, and skip the slow parser of decimals.
+        if (!Utf8Parser.TryParse(text.Span, out long whole, out var read) || read != text.Length)
+            return Utf8Parser.TryParse(text.Span, out value, out read) && read == text.Length;
+        value = whole;
         return true;
     }
 
@@ -204,7 +206,7 @@ internal ref struct StrictJson
             seconds = durationMs / MsPerSecond;
         }
 
-        if (seconds < leastMs / MsPerSecond || seconds > mostMs / MsPerSecond)
+        if (seconds < leastMs * SecondsPerMs || seconds > mostMs * SecondsPerMs)
             return Refuse(table, field);
         milliseconds = (long)decimal.Round(seconds * MsPerSecond);
         return true;

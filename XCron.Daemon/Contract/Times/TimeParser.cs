@@ -27,10 +27,10 @@ internal static class TimeParser
             return default;
         if (char.IsAsciiDigit((char)text[0]) && char.IsAsciiDigit((char)text[^1]))
         {
-            // Most creates have whole seconds, and decimal numbers are slow.
-            if (Utf8Parser.TryParse(text, out long whole, out var consumed) && consumed == text.Length
-                && whole <= UnixTime.LastDueMs / MsPerSecond)
-                return ParsedTime.Of(TimeForm.Unix, whole * MsPerSecond);
+            // Decimal numbers are slow. Most times have whole seconds, or the three decimals that xcron writes.
+            if (Utf8Parser.TryParse(text, out long whole, out var consumed) && whole < UnixTime.LastDueMs / MsPerSecond
+                && MillisecondsOf(text[consumed..]) is { } milliseconds)
+                return ParsedTime.Of(TimeForm.Unix, (whole * MsPerSecond) + milliseconds);
             if (Utf8Parser.TryParse(text, out decimal seconds, out consumed) && consumed == text.Length)
                 return OfUnix(seconds);
         }
@@ -55,6 +55,15 @@ internal static class TimeParser
             time = ParsedTime.Wrong(FieldRefusals.TimeOutOfRange);
         return time.Form == TimeForm.None ? time.Refusal(path, Shown.Text(text), Expected, ApiCode.BadRequest) : null;
     }
+
+    /// <summary>0 for no text, 250 for ".250", and null for any other form.</summary>
+    private static int? MillisecondsOf(ReadOnlySpan<byte> fraction) => fraction switch
+    {
+        [] => 0,
+        [(byte)'.', _, _, _] when !fraction[1..].ContainsAnyExceptInRange((byte)'0', (byte)'9') =>
+            (100 * (fraction[1] - '0')) + (10 * (fraction[2] - '0')) + (fraction[3] - '0'),
+        _ => null,
+    };
 
     /// <summary>
     /// Reads Unix seconds. A number that is too large may be in a smaller unit, such as the milliseconds 1800000000000.

@@ -65,6 +65,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Empty if there is none.</summary>
     public ReadOnlySpan<byte> Body => BytesAt(DefinitionTag.Body);
 
+    /// <summary>Empty if there is none.</summary>
+    public ReadOnlySpan<byte> Expect => BytesAt(DefinitionTag.Expect);
+
     /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
     public bool IsSentAtMostOnce => MaxAttempts == 1;
 
@@ -379,6 +382,7 @@ internal static class DefinitionTag
     public const uint Set = (TaskDefinition.SetFieldNumber << 3) | WireTag.Bytes;
     public const uint Url = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
     public const uint Body = (TaskDefinition.BodyFieldNumber << 3) | WireTag.Bytes;
+    public const uint Expect = (TaskDefinition.ExpectFieldNumber << 3) | WireTag.Bytes;
     public const uint TimeoutMs = (TaskDefinition.TimeoutMsFieldNumber << 3) | WireTag.Varint;
     public const uint MaxAttempts = (TaskDefinition.MaxAttemptsFieldNumber << 3) | WireTag.Varint;
     public const uint MinBackoffMs = (TaskDefinition.MinBackoffMsFieldNumber << 3) | WireTag.Varint;

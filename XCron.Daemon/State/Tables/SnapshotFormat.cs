@@ -43,8 +43,14 @@ internal static class SnapshotFormat
     /// <summary>
     /// Both conversions go through the bytes of <see cref="RecordCodec"/>, which alone knows the fields.
     /// </summary>
-    public static TaskRecordMessage MessageOf(TaskRecord record) =>
-        TaskRecordMessage.Parser.ParseFrom(TaskFrame.MessageOf(TaskFrame.ToBytes(record)));
+    public static TaskRecordMessage MessageOf(TaskRecord record)
+    {
+        // Most records fit, and so are encoded only once.
+        Span<byte> frame = stackalloc byte[1024];
+        var length = RecordCodec.WriteFrame(record, frame);
+        return TaskRecordMessage.Parser.ParseFrom(
+            TaskFrame.MessageOf(length <= frame.Length ? frame[..length] : TaskFrame.ToBytes(record)));
+    }
 
     public static TaskRecord RecordOf(TaskRecordMessage message, TaskQueue? queue) =>
         RecordCodec.Read(message.ToByteArray(), queue);

@@ -57,7 +57,7 @@ internal sealed class CalendarLineKind : ILineKind
 
     private static void Write(Utf8JsonWriter json, CalendarMessage calendar)
     {
-        json.WriteStartObject(Name);
+        json.WriteStartObject();
         json.WriteString("name", calendar.Name);
         Write(json, "weekdays", CalendarJson.WeekdaysOf(calendar));
         Write(json, "off", CalendarJson.TextsOf(calendar.Off));

@@ -23,8 +23,8 @@ internal static class LineBody
         isBackup ? !body.IsEmpty : HasLineBreaks(body);
 
     /// <summary>A run can have begun without a body. Exports have always shown that as an empty object.</summary>
-    public static void Write(LineWriter line, string name, ReadOnlySpan<byte> body) =>
-        line.Json.WriteString(name, body.IsEmpty && !line.IsBackup ? "{}"u8 : body);
+    public static void Write(LineWriter line, ReadOnlySpan<byte> body) =>
+        line.Json.WriteStringValue(body.IsEmpty && !line.IsBackup ? "{}"u8 : body);
 
     public static bool Read(ref StrictJson json, FieldTable table, int field, out ByteString body)
     {

@@ -6,6 +6,7 @@ using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -33,8 +34,7 @@ internal static class LineDefinition
     /// <summary>The expect of a task if a line could not keep its bytes as JSON, or null.</summary>
     public static ByteString? ExpectTextOf(TaskRecordMessage record)
     {
-        var task = TaskDraft.Decode(record.Definition.Memory);
-        var expect = task.Bytes(TaskFields.Expect);
+        var expect = record.Definition.View.Expect;
         return expect is [(byte)'{', ..] && (LineBody.HasLineBreaks(expect) || !Ascii.IsValid(expect))
             ? ByteString.CopyFrom(expect)
             : null;
@@ -50,7 +50,7 @@ internal static class LineDefinition
             definition = task.Encode();
         }
 
-        json.WriteStartObject(Field.Name);
+        json.WriteStartObject();
         TaskJson.WriteCreate(json, definition, withBody: line.BodyText is null);
         json.WriteEndObject();
     }

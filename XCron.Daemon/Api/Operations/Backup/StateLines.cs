@@ -50,6 +50,6 @@ internal static class StateLines
             await writer.EndLineAsync(cancellationToken);
         }
 
-        await destination.FlushAsync(cancellationToken);
+        await writer.FlushAsync(cancellationToken);
     }
 }

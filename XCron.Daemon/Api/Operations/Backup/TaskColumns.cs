@@ -45,7 +45,7 @@ internal static class TaskColumns
         where T : class, new() => lines.Add(
         new(name, FieldType.Text, LineBody.Expected),
         target => get(target) is not null,
-        (line, target) => LineBody.Write(line, name, get(target)!.Span),
+        (line, target) => LineBody.Write(line, get(target)!.Span),
         (ref json, table, field, target) =>
         {
             if (!LineBody.Read(ref json, table, field, out var body))

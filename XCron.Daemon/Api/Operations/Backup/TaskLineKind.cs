@@ -265,7 +265,8 @@ internal sealed class TaskLine
         RestoredTask.SetOpenRuns(Record, OpenRuns);
         if (Record.Ledger is { } ledger)
             DebtFormat.SetDebts(ledger, [.. Debts.Select(static line => line.Debt)]);
-        Record.UnresolvedTimes = UnresolvedTimes.Of(Unresolved.Select(static line => line.Time))?.ToMessage();
+        if (Unresolved.Count > 0)
+            Record.UnresolvedTimes = UnresolvedTimes.Of(Unresolved.Select(static line => line.Time))?.ToMessage();
         if (History.Count == 0)
             return;
         Record.LastRun = History[0];
