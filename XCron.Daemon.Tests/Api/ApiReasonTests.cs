@@ -1,6 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Text;
 using XCron.Raft;
@@ -84,7 +85,7 @@ internal sealed class ApiReasonTests
     {
         var host = new ApiHost(state: ApiHost.NewState());
         host.Replica.EndingAfter = (batches, new ProposeOutcome.Rejected(RejectReason.NoLeader));
-        var lines = Enumerable.Range(1, 300).Select(static id => $$"""
+        var lines = Enumerable.Range(1, ImportBatch.MaxItems + 1).Select(static id => $$"""
             {"task_id":"{{id}}","create_time":"1800000000","state":"scheduled","due_time":"1800003600",
             "task":{"type":2,"format":"1800003600",{{Callback}}} }
             """.ReplaceLineEndings(""));

@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Tables;
 
@@ -84,8 +85,9 @@ internal sealed class RestoredJobsTests : IDisposable
             await _old.DoAsync("runTask", """{"name": "check", "extra": true}""");
         }
 
-        var filler = string.Join(',', Enumerable.Range(0, 510).Select(static n => JobWorld.TaskOf($"t{n}", "+1h")));
-        await _old.DoAsync("createTasks", $$"""{"tasks": [{{filler}}]}""");
+        var filler = Enumerable.Range(0, (2 * ImportBatch.MaxItems) - 2).Select(n => JobWorld.TaskOf($"t{n}", "+1h"));
+        foreach (var chunk in filler.Chunk(500))
+            await _old.DoAsync("createTasks", $$"""{"tasks": [{{string.Join(',', chunk)}}]}""");
         await _old.PassAsync(2);
         await _new.PassAsync(3);
         var lines = (await _old.BackupAsync()).TrimEnd().Split('\n');

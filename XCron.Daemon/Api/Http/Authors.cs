@@ -8,6 +8,7 @@ using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -102,7 +103,10 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     /// </summary>
     private bool HasRoomForNotes(ReadOnlySpan<byte> command, Author author)
     {
-        var tasks = CountMayBePaused(TaskCommand.Parser.ParseFrom(command));
+        // A restore is large, and its pause has neither a user nor a note. So it is not decoded.
+        const uint RestoreTag = (TaskCommand.RestoreFieldNumber << 3) | WireTag.Bytes;
+        var isRestore = new WireReader(command).ReadTag() == RestoreTag;
+        var tasks = isRestore ? 0 : CountMayBePaused(TaskCommand.Parser.ParseFrom(command));
         var moreBytes = tasks > 1 ? ((long)tasks * author.CalculateSize()) + (budget.MaxTaskBytes() / 5) : 0;
         return budget.RefuseGrowth(moreBytes) is null;
 

@@ -31,17 +31,18 @@ internal static class RestoreHandler
 
     /// <summary>Returns a <see cref="ResultCode"/> for each item.</summary>
     public static int[] Restore(StateTables tables, IEnumerable<RestoreItem> items) =>
-    [
-        .. items.Select(item => item.KindCase switch
-        {
-            RestoreItem.KindOneofCase.Task => Restore(tables, item.Task),
-            RestoreItem.KindOneofCase.Queue => Restore(tables, item.Queue),
-            RestoreItem.KindOneofCase.Calendar => CalendarHandlers.Restore(tables, item.Calendar),
-            RestoreItem.KindOneofCase.Failure => RestoredFailures.Restore(tables, item.Failure),
-            RestoreItem.KindOneofCase.Change => tables.Journal.Restore(item.Change),
-            _ => throw new InvalidDataException("An item is of a kind that this version does not know."),
-        }),
-    ];
+        [.. items.Select(item => Restore(tables, item))];
+
+    /// <summary>Returns a <see cref="ResultCode"/>.</summary>
+    public static int Restore(StateTables tables, RestoreItem item) => item.KindCase switch
+    {
+        RestoreItem.KindOneofCase.Task => Restore(tables, item.Task),
+        RestoreItem.KindOneofCase.Queue => Restore(tables, item.Queue),
+        RestoreItem.KindOneofCase.Calendar => CalendarHandlers.Restore(tables, item.Calendar),
+        RestoreItem.KindOneofCase.Failure => RestoredFailures.Restore(tables, item.Failure),
+        RestoreItem.KindOneofCase.Change => tables.Journal.Restore(item.Change),
+        _ => throw new InvalidDataException("An item is of a kind that this version does not know."),
+    };
 
     /// <summary>Replaces the expected tasks and writes all items, or changes nothing.</summary>
     public static int[] RestoreTogether(StateTables tables, Restore command)

@@ -67,7 +67,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
         if (item.Task is { } task && Find(new TaskId(task.TaskId)) is { } known)
             return RestoreHandler.Compare(task, known);
         CopyFor(item);
-        return RestoreHandler.Restore(Tables, [item])[0];
+        return RestoreHandler.Restore(Tables, item);
     }
 
     private TaskRecord? UnlessCopied(TaskRecord? task) => task is null || _copied.Contains(task.Id) ? null : task;
@@ -84,26 +84,31 @@ internal sealed class RestoreTrial(ITaskLookup real)
             return;
 
         CopyQueueAndCalendar(task.Definition.Span);
-        foreach (var id in task.Followers.Append(task.TaskId).Append(task.Predecessor))
-            CopyChain(real.Find(new TaskId(id)));
-        foreach (var named in TasksAtNamesOf(task.Definition.Span))
-            CopyChain(named);
+        for (var index = 0; index < task.Followers.Count; index++)
+            CopyChain(real.Find(new TaskId(task.Followers[index])));
+        CopyChain(real.Find(new TaskId(task.TaskId)));
+        CopyChain(real.Find(new TaskId(task.Predecessor)));
+        VisitTasksAtNamesOf(task.Definition.Span, CopyChain);
     }
 
     /// <summary>
     /// For the name of a definition and the name of its predecessor: the real task that has the name, and the unlinked
     /// followers that wait for it.
     /// </summary>
-    private IEnumerable<TaskRecord?> TasksAtNamesOf(EncodedDefinition definition)
+    private void VisitTasksAtNamesOf(EncodedDefinition definition, Action<TaskRecord?> visit)
     {
-        string[] names = [definition.Name, definition.After?.Name ?? ""];
-        return names.Where(static name => name.Length > 0).SelectMany(TasksAtName);
-    }
+        foreach (var name in (ReadOnlySpan<string>)[definition.Name, definition.After?.Name ?? ""])
+        {
+            if (name.Length == 0)
+                continue;
+            foreach (var follower in real.Unlinked.Of(name))
+            {
+                if (!_copied.Contains(follower))
+                    visit(real.Find(follower));
+            }
 
-    private IEnumerable<TaskRecord?> TasksAtName(string name)
-    {
-        var waitingFollowers = real.Unlinked.Of(name).Where(id => !_copied.Contains(id)).Select(real.Find);
-        return waitingFollowers.Append(real.FindByName(name));
+            visit(real.FindByName(name));
+        }
     }
 
     private void CopyChain(TaskRecord? start)
@@ -147,8 +152,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
             chain.Add(task.Id.Value, task);
             foreach (var id in task.Followers.Append(task.Predecessor))
                 found.Enqueue(real.Find(id));
-            foreach (var named in TasksAtNamesOf(task.Definition))
-                found.Enqueue(named);
+            VisitTasksAtNamesOf(task.Definition, found.Enqueue);
         }
 
         return chain;

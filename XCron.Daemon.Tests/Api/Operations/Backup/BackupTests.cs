@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.State;
@@ -197,6 +198,18 @@ internal sealed class BackupTests
             var import = await ImportFileAsync(file[..length], DryRun);
             Assert.That(import.Text, Does.Contain("named as gzip"), $"after {length} bytes");
         }
+    }
+
+    [Test]
+    public async Task A_compressed_file_that_is_cut_off_is_imported_up_to_the_cut()
+    {
+        const int Count = (2 * ImportBatch.MaxItems) + 10;
+        var file = Gzip(Utf8(string.Concat(Enumerable.Range(10_000, Count).Select(id => $"{Line(id, $"t{id}")}\n"))));
+
+        var import = await ImportFileAsync(file[..^4]);
+
+        Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(Count));
+        Assert.That(import.Data.GetProperty("stop").GetProperty("line").GetInt32(), Is.EqualTo(Count + 1));
     }
 
     [Test]

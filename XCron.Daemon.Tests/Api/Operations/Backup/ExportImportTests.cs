@@ -494,10 +494,37 @@ internal sealed class ExportImportTests
         Assert.That(import.Data.GetProperty("failed").GetInt32(), Is.EqualTo(250));
     }
 
+    /// <summary>Lines are parsed ahead, but only a backup keeps its finished tasks.</summary>
+    [Test]
+    public async Task A_line_counts_as_what_it_is_wherever_a_backup_begins_and_ends([Range(-1, 1)] int offset)
+    {
+        var count = (2 * ImportBatch.MaxItems) + offset;
+        string[] lines =
+        [
+            .. Finished(1), """{"format":"xcron-backup","version":5}""", .. Finished(10_000), """{"task":1}""",
+            $$"""{"end":true,"tasks":{{count + 1}}}""", .. Finished(20_000),
+        ];
+
+        var import = (await _host.PostAsync("/xcron/import", string.Join('\n', lines))).Data;
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(import.GetProperty("created").GetInt32(), Is.EqualTo(count));
+            Assert.That(import.GetProperty("finished").GetInt32(), Is.EqualTo(2 * count));
+            Assert.That(
+                import.GetProperty("errors").EnumerateArray().Select(static one => one.GetProperty("line").GetInt32()),
+                Is.EqualTo([(2 * count) + 2]));
+        }
+
+        IEnumerable<string> Finished(int firstId) => Enumerable.Range(firstId, count).Select(static id => $$"""
+            {"task_id":"{{id}}","state":"completed","task":{"format":"+1s","callback":{"url":"http://a.test"} } }
+            """);
+    }
+
     [Test]
     public async Task A_write_that_fails_stops_the_import_and_says_how_far_it_came()
     {
-        var lines = Enumerable.Range(1, 300).Select(id =>
+        var lines = Enumerable.Range(1, ImportBatch.MaxItems + 1).Select(id =>
             $$"""{"task_id":"{{id}}","task":{"type":2,"format":"+1s","callback":{"url":"http://a.test"} } }""");
         _host.Replica.EndingAfter = (1, new ProposeOutcome.Unknown());
 
@@ -506,7 +533,7 @@ internal sealed class ExportImportTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(import.Code, Is.EqualTo(1050));
-            Assert.That(import.Message, Does.Contain("256 tasks were created").And.Contain("outcome is unknown"));
+            Assert.That(import.Message, Does.Contain("1024 tasks were created").And.Contain("outcome is unknown"));
         }
     }
 

@@ -157,8 +157,14 @@ internal sealed partial class DeferredTasks(
             _hasUnreadableTask = true;
 
         var follower = FollowerFormat().Match(text);
-        if (follower.Success && Reserve(EntryBytes) is null)
-            _withRefusedFollower.Add(follower.Groups[1].Value);
+        NoteRefused(follower.Success ? follower.Groups[1].Value : null);
+    }
+
+    /// <summary>Remembers that the task of this name lacks a follower. Null if no follower was refused.</summary>
+    public void NoteRefused(string? predecessor)
+    {
+        if (predecessor is not null && Reserve(EntryBytes) is null)
+            _withRefusedFollower.Add(predecessor);
     }
 
     /// <summary>

@@ -8,6 +8,7 @@ using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -109,8 +110,15 @@ internal sealed class FileImport(
         {
             await using var text = await ImportText.OpenAsync(file, options.IsGzip, cancellationToken);
             using var lines = new LineReader(text, _maxLineBytes);
-            while (!report.HasStopped && await lines.NextAsync(cancellationToken) is { } line)
-                await ImportLineAsync(line);
+            await foreach (var (line, task) in new ImportLines(lines, ContextOfLine).ReadAsync(cancellationToken))
+            {
+                report.CountLine();
+                await (task is null ? ImportLineAsync(line) : ImportTaskAsync(task.Value, line.Number));
+                _lineNumber = line.Number;
+                if (report.HasStopped)
+                    break;
+            }
+
             var lacksLastLine = _backupCounts is not null;
             if (lacksLastLine)
             {
@@ -133,9 +141,18 @@ internal sealed class FileImport(
         _ => null,
     };
 
+    private LineContext ContextOfLine() => new(state.NowMs, settings, validator, IsBackup: _backupCounts is not null);
+
+    private async ValueTask ImportTaskAsync(LineContent task, long line)
+    {
+        if (await AddAsync(TaskLineKind.Instance, task, line) is not { } error)
+            return;
+        report.Reject(line, error);
+        Deferred.NoteRefused(task.Item!.Task.Definition.View.After?.Name);
+    }
+
     private async ValueTask ImportLineAsync(LineReader.Line line)
     {
-        report.CountLine();
         _isCutOff |= line.IsCutOff;
         var key = line.IsTooLong ? TaskLineKind.Instance.Key : BackupLines.KeyOf(line.Bytes.Span);
         var error = key switch
@@ -145,7 +162,7 @@ internal sealed class FileImport(
             BackupLines.FirstKey => await BeginBackupAsync(line),
             BackupLines.LastKey => EndBackup(line),
             BackupLines.ResponseKey => RefuseResponse(line),
-            _ => await AddAsync(KindOf(key), line),
+            _ => await AddAsync(KindOf(key), ContentOf(KindOf(key), line), line.Number),
         };
         if (error is not null)
             report.Reject(line.Number, error);
@@ -153,19 +170,17 @@ internal sealed class FileImport(
         // The refused task may be a follower. Its predecessor must then not be written without it.
         if (error is not null && key == TaskLineKind.Instance.Key)
             Deferred.NoteRefused(line);
-        _lineNumber = line.Number;
     }
 
     private static ILineKind KindOf(string key) => Array.Find(BackupFormat.Kinds, kind => kind.Key == key)!;
 
-    private async ValueTask<ApiError?> AddAsync(ILineKind kind, LineReader.Line line)
+    private LineContent ContentOf(ILineKind kind, LineReader.Line line) => line.IsTooLong
+        ? LineContent.Of(new(ApiCode.TooLarge, ImportRefusals.LineTooLong(_maxLineBytes, settings.MaxRequestBytes)))
+        : kind.Read(line.Bytes, ContextOfLine());
+
+    private async ValueTask<ApiError?> AddAsync(ILineKind kind, LineContent content, long line)
     {
         _backupCounts?[kind] += 1;
-        if (line.IsTooLong)
-            return new ApiError(ApiCode.TooLarge, ImportRefusals.LineTooLong(_maxLineBytes, settings.MaxRequestBytes));
-
-        var context = new LineContext(state.NowMs, settings, validator, IsBackup: _backupCounts is not null);
-        var content = kind.Read(line.Bytes, context);
         if (content.Warning is { } warning)
             report.Warn(warning);
         var isSkippedAsFinished = content is { Item: null, Error: null };
@@ -179,10 +194,8 @@ internal sealed class FileImport(
             return pending;
         item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
-            return _batch.Needs.Keep(content, line.Number);
-        return await (item.Task is null
-            ? _batch.AddAsync(kind, item, line.Number)
-            : AddTaskAsync(content, line.Number));
+            return _batch.Needs.Keep(content, line);
+        return await (item.Task is null ? _batch.AddAsync(kind, item, line) : AddTaskAsync(content, line));
     }
 
     /// <summary>

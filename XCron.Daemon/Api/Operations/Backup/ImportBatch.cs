@@ -23,7 +23,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IImportTarget target, ImportReport report)
     : IDisposable
 {
-    private const int MaxItems = 256;
+    public const int MaxItems = 1024;
 
     /// <summary>The memory is checked before each entry, so tasks can exceed their limit by this much.</summary>
     private const int MaxGrowthBytes = 1024 * 1024;
@@ -94,7 +94,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         if (bytes > MaxItemBytes)
             return new ApiError(ApiCode.TooLarge, ImportRefusals.TaskTooLarge(bytes, MaxItemBytes));
 
-        var growthBytes = GrowthOf(item);
+        var growthBytes = GrowthOf(item, bytes);
         var isFull = _items.Count == MaxItems || _bytes + bytes > settings.MaxRequestBytes
             || _growthBytes + growthBytes > MaxGrowthBytes;
         if (isFull)
@@ -112,7 +112,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         if (_items.Count > 0 && !report.HasStopped)
         {
-            var codes = await SendAsync(new Restore { Items = { _items } }, _lines[0].Number);
+            var codes = await SendAsync(new Restore { Items = { _items } }, _lines[0].Number, _growthBytes);
             for (var index = 0; index < codes.Count; index++)
                 ReportResult(codes[index], _items[index], _lines[index].Kind, _lines[index].Number);
         }
@@ -125,22 +125,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     }
 
     /// <summary>Writes one log entry, and returns the code of each item. Without codes, the import stops.</summary>
-    public async Task<IReadOnlyList<int>> SendAsync(Restore command, long line)
-    {
-        var spareBytes = AllowedSpareBytes();
-
-        // What a dry run has written counts as used. Subtracting the spare bytes allows that much above the limit.
-        var error = _memory.Add(command.Items.Sum(GrowthOf), assumedBytes: target.UncountedBytes - spareBytes);
-        IReadOnlyList<int> codes = [];
-        if (error is null)
-            (codes, error) = await target.WriteAsync(command);
-        _memory.ReleaseAll();
-        _hasWritten = true;
-        _hasHistory |= command.Items.Any(static item => item is { Failure: not null } or { Task.LastRun: not null });
-        if (error is not null)
-            report.Stop(line, error);
-        return codes;
-    }
+    public Task<IReadOnlyList<int>> SendAsync(Restore command, long line) =>
+        SendAsync(command, line, command.Items.Sum(static item => GrowthOf(item, item.CalculateSize())));
 
     /// <summary>Puts the <see cref="ResultCode"/> of an item into the report.</summary>
     public void ReportResult(int code, RestoreItem item, ILineKind kind, long line)
@@ -184,8 +170,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
 
     public void Dispose() => _memory.Dispose();
 
-    private static long GrowthOf(RestoreItem item) =>
-        item.CalculateSize() + (item.Task is { } task ? TaskGrowth.WithTask(task.Definition.Span) : 0);
+    private static long GrowthOf(RestoreItem item, int encodedBytes) =>
+        encodedBytes + (item.Task is { } task ? TaskGrowth.WithTask(task.Definition.Span) : 0);
 
     private static ApiError ErrorOf(int code, RestoreItem item) => code switch
     {
@@ -227,6 +213,23 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         _ => StateErrors.ErrorWithoutState(code, item.Task is { } task ? task.Definition.Span : [])
             ?? throw new UnreachableException($"The state machine answered an import with code {code}."),
     };
+
+    private async Task<IReadOnlyList<int>> SendAsync(Restore command, long line, long growthBytes)
+    {
+        var spareBytes = AllowedSpareBytes();
+
+        // What a dry run has written counts as used. Subtracting the spare bytes allows that much above the limit.
+        var error = _memory.Add(growthBytes, assumedBytes: target.UncountedBytes - spareBytes);
+        IReadOnlyList<int> codes = [];
+        if (error is null)
+            (codes, error) = await target.WriteAsync(command);
+        _memory.ReleaseAll();
+        _hasWritten = true;
+        _hasHistory |= command.Items.Any(static item => item is { Failure: not null } or { Task.LastRun: not null });
+        if (error is not null)
+            report.Stop(line, error);
+        return codes;
+    }
 
     private long AllowedSpareBytes()
     {
