@@ -26,6 +26,7 @@ internal sealed class PausedRestoreTests : IDisposable
         var backup = await _old.BackupAsync();
         await _new.PassAsync(190);
 
+        var paused = await _new.DoAsync("import?dry_run=true", backup);
         var result = await _new.DoAsync(isDryRun ? "import?paused=false&dry_run=true" : "import?paused=false", backup);
         await _new.DoAsync("import?paused=false", backup);
         await _new.PassAsync(1);
@@ -35,6 +36,8 @@ internal sealed class PausedRestoreTests : IDisposable
         Assert.That(NamesOf(result.GetProperty("overdue_tasks")), Is.EquivalentTo(sent));
         Assert.That(result.GetProperty("overdue").GetInt32(), Is.EqualTo(3));
         Assert.That(result.GetProperty("one_time").GetInt32(), Is.EqualTo(5));
+        Assert.That(NamesOf(paused.GetProperty("overdue_tasks_at_resume")), Is.EquivalentTo(sent));
+        Assert.That(paused.GetProperty("overdue_at_resume").GetInt32(), Is.EqualTo(3));
     }
 
     [Test]

@@ -36,6 +36,12 @@ internal sealed record ImportResponse : ResponseWithWarnings
     [Description("The first 20 of them.")]
     public required IReadOnlyList<OverdueTask> OverdueTasks { get; init; }
 
+    [Description("How many of the created tasks send a callback as soon as you resume them. Not with paused=false.")]
+    public long? OverdueAtResume { get; init; }
+
+    [Description("The first 20 of them.")]
+    public IReadOnlyList<OverdueTask>? OverdueTasksAtResume { get; init; }
+
     [Description("How many of the created tasks are unfinished one-time tasks. They may have been deleted since.")]
     public required long OneTime { get; init; }
 

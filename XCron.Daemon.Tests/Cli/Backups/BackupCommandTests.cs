@@ -16,6 +16,11 @@ internal sealed class BackupCommandTests : SharedNode
     private const string OneTask = "{\"task\":{}}\n";
     private const string Last = "{\"end\":true,\"tasks\":1}\n";
     private const string Good = First + OneTask + Last;
+    private const string LatePlan = "Late, and sent as soon as you resume them: 1 task.\n  order  ";
+
+    private const string LateOrder = """
+        {"task_id":"7","due_time":"100","task":{"name":"order","format":"+1s","callback":{"url":"http://shop.test/"}}}
+        """;
 
     [OneTimeSetUp]
     public async Task FillAsync()
@@ -46,6 +51,60 @@ internal sealed class BackupCommandTests : SharedNode
         await CallAsync("deleteTask", """{"name": "order"}""");
         Assert.That(task.GetProperty("state").GetString(), Is.EqualTo(isPaused ? "paused" : "scheduled"));
         Assert.That(restored.Output.TrimEnd(), Does.EndWith(isPaused ? "resume --paused-by restore" : "Restored."));
+    }
+
+    [Test]
+    public async Task The_plan_of_a_paused_restore_names_the_tasks_that_the_resume_will_send()
+    {
+        var path = Save("late.jsonl", LateOrder);
+
+        var plan = await SucceedAsync(Shell, "restore", path, "--dry-run");
+
+        Assert.That(plan.Output, Does.Contain(LatePlan));
+    }
+
+    [Test]
+    public async Task A_node_of_0_10_gets_a_second_dry_run_for_those_tasks()
+    {
+        using var listener = Listen(out var shell);
+        using var command = shell.Start("restore", Save("late.jsonl", LateOrder), "--dry-run");
+
+        using var paused = await RespondAsync(listener, Report(0, ""));
+        using var unpaused = await RespondAsync(
+            listener, Report(1, """{"task_id": "7", "name": "order", "scheduled_time": "100"}"""));
+
+        Assert.That((await command.EndAsync()).Output, Does.Contain(LatePlan));
+
+        static string Report(int overdue, string tasks)
+        {
+            var body = $$"""
+                {"uuid": "11111111-1111-1111-1111-111111111111", "code": 0, "message": "", "data": {"dry_run": true,
+                 "lines": 1, "created": 1, "unchanged": 0, "finished": 0, "failed": 0, "errors": [], "one_time": 1,
+                 "overdue": {{overdue}}, "overdue_tasks": [{{tasks}}]} }
+                """;
+            return "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n"
+                + $"Content-Length: {body.Length}\r\n\r\n{body}";
+        }
+    }
+
+    [TestCase(Last, true)]
+    [TestCase(Last + OneTask, false)]
+    public async Task The_check_waits_for_the_end_of_a_slow_download(string rest, bool isWhole)
+    {
+        var large = $"{{\"task\":{{\"title\":\"{new string('x', 3_000_000)}\"}}}}\n";
+        using var listener = Listen(out var shell);
+        using var command = shell.Start("backup", Path.Combine(Folder, "x.jsonl"));
+        using (var connection = await RespondAsync(listener, $"{Lines}\r\n{First}{large}"))
+        {
+            await Eventually.HoldsAsync(
+                () => Task.FromResult(new DirectoryInfo(Folder).GetFiles().Any(static file => file.Length > 0)),
+                () => command.Errors);
+            await connection.GetStream().WriteAsync(Encoding.UTF8.GetBytes(rest));
+        }
+
+        var outcome = await command.EndAsync();
+
+        Assert.That(outcome.Exit, Is.EqualTo(isWhole ? ExitCode.Ok : ExitCode.Failed), outcome.Errors);
     }
 
     [TestCase("x.jsonl")]

@@ -71,10 +71,11 @@ internal sealed class AuditFields
             "name weekdays off on through tasks", ("used_by", new("task_id name")), ("effect", Effect)),
         [typeof(DeleteCalendarResponse)] = new("name"),
         [typeof(ImportResponse)] = new(
-            "dry_run lines created unchanged finished failed overdue one_time replaced",
+            "dry_run lines created unchanged finished failed overdue overdue_at_resume one_time replaced",
             ("errors", RejectedLine),
             ("stop", RejectedLine),
             ("overdue_tasks", new("task_id name scheduled_time")),
+            ("overdue_tasks_at_resume", new("task_id name scheduled_time")),
             ("replaced_tasks", new("name task_id replaced_task_id differs runs settled failed")),
             ("others", new("kind created unchanged"))),
         [typeof(MemberChangeResponse)] = new("host"),

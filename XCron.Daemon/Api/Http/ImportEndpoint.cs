@@ -99,7 +99,8 @@ internal sealed class ImportEndpoint(
 
     private async Task<ImportReport> ImportAsync(HttpContext context, IImportTarget target, ImportOptions options)
     {
-        var report = new ImportReport(isDryRun: target is DryRunTarget, new ImportedSends(state, settings, target));
+        var sends = new ImportedSends(state, settings, target, options.IsPaused);
+        var report = new ImportReport(isDryRun: target is DryRunTarget, sends);
         using var import = new FileImport(state, settings, budget, validator, target, report, options);
         await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         return report;

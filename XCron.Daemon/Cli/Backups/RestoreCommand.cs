@@ -79,12 +79,7 @@ internal static class RestoreCommand
         var isNeeded = found.Created > 0 || found.Others?.Any(static kind => kind.Created > 0) == true;
         Say(cli, origin);
         WarnOfSkipped(cli, path, found.Errors);
-
-        // The dry run reports no late runs of paused tasks, because they send nothing. A second dry run without the
-        // pause finds what the resume will send.
-        var shown = source.IsPaused && found.Created > 0
-            ? (await ImportAsync(cli, source with { IsPaused = false }, isDryRun: true)).Data
-            : found;
+        var shown = source.IsPaused && found.Created > 0 ? await AsResumedAsync(cli, source, found) : found;
         foreach (var line in PlanOf(cli, shown, source.Part, isNeeded))
             Say(cli, line);
         if (isNeeded && !cli.IsDryRun)
@@ -113,6 +108,15 @@ internal static class RestoreCommand
             cli.Terminal.Json(result.Json);
         return ExitCode.Ok;
     }
+
+    /// <summary>
+    /// Paused tasks send nothing, so the plan shows what their resume will send. A node before 0.11 does not report
+    /// that, and gets a second dry run without the pause.
+    /// </summary>
+    private static async Task<ImportResponse> AsResumedAsync(Invocation cli, Source source, ImportResponse found) =>
+        found is { OverdueAtResume: { } overdue, OverdueTasksAtResume: { } tasks }
+            ? found with { Overdue = overdue, OverdueTasks = tasks }
+            : (await ImportAsync(cli, source with { IsPaused = false }, isDryRun: true)).Data;
 
     private static IEnumerable<Styled> PlanOf(Invocation cli, ImportResponse found, BackupPart? part, bool isNeeded)
     {
@@ -218,8 +222,10 @@ internal static class RestoreCommand
             throw CommandException.Usage("--prefix or --only is empty");
         try
         {
-            var isWhole = prefix is null && names.Length == 0;
-            return isWhole ? null : await BackupPart.FindAsync(LinesOf(cli, source), prefix, names, cli.Get(Replace));
+            if (prefix is null && names.Length == 0)
+                return null;
+            var lines = ShowProgressAsync(cli, source.File, LinesOf(cli, source), "Searching");
+            return await BackupPart.FindAsync(lines, prefix, names, cli.Get(Replace));
         }
         catch (InvalidDataException error)
         {
@@ -294,7 +300,8 @@ internal static class RestoreCommand
                     ("part", part is null ? null : "true"),
                 ],
                 Body = () => ShowProgressAsync(
-                    cli, file, part?.PiecesAsync(LinesOf(cli, source)) ?? ReadAsync(cli, file), isDryRun),
+                    cli, file, part?.PiecesAsync(LinesOf(cli, source)) ?? ReadAsync(cli, file),
+                    isDryRun ? "Checking" : "Restoring"),
                 IsGzip = isGzip && part is null,
                 IsRepeatable = true,
                 IsDryRun = isDryRun,
@@ -360,14 +367,14 @@ internal static class RestoreCommand
             yield return step.AsMemory(0, count);
     }
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ShowProgressAsync(
-        Invocation cli, FileStream file, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, bool isDryRun)
+    private static async IAsyncEnumerable<TPiece> ShowProgressAsync<TPiece>(
+        Invocation cli, FileStream file, IAsyncEnumerable<TPiece> pieces, string step)
     {
         var length = file.Length;
         await foreach (var piece in pieces)
         {
             yield return piece;
-            cli.Terminal.ShowProgress((double)file.Position / length, isDryRun ? "Checking" : "Restoring");
+            cli.Terminal.ShowProgress((double)file.Position / length, step);
         }
     }
 

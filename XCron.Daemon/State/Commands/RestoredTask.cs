@@ -21,14 +21,12 @@ internal static class RestoredTask
         task is not { NextDueMs: 0, QueuedDueMs: 0, OpenRun: null };
 
     /// <summary>Whether the task has an open run, or a due time that has come.</summary>
-    public static bool StartsAtOnce(TaskRecordMessage task, long nowMs)
-    {
-        if (task.OpenRun is not null)
-            return true;
-        if (task.Phase != (int)TaskPhase.Scheduled)
-            return false;
-        return task.QueuedDueMs != 0 || (task.NextDueMs != 0 && task.NextDueMs <= nowMs);
-    }
+    public static bool IsDue(TaskRecordMessage task, long nowMs) =>
+        task.OpenRun is not null || task.QueuedDueMs != 0 || (task.NextDueMs != 0 && task.NextDueMs <= nowMs);
+
+    /// <summary>Whether the task has an open run, or is due and not paused.</summary>
+    public static bool StartsAtOnce(TaskRecordMessage task, long nowMs) =>
+        task.OpenRun is not null || (task.Phase == (int)TaskPhase.Scheduled && IsDue(task, nowMs));
 
     /// <summary>The queues in which workers hold slots for the long jobs of the task.</summary>
     public static IEnumerable<string> QueuesOfJobs(TaskRecordMessage task) => OpenRunsOf(task)

@@ -352,8 +352,8 @@ interface ImportAnswerOthers {
 interface ImportAnswer {
   dry_run: boolean; lines: number; created: number; unchanged: number; finished: number; failed: number;
   errors: ImportAnswerErrors[]; stop?: ImportAnswerErrors; overdue: number; overdue_tasks: ImportAnswerOverdueTasks[];
-  one_time: number; replaced?: number; replaced_tasks?: ImportAnswerReplacedTasks[]; others?: ImportAnswerOthers[];
-  warnings?: string[];
+  overdue_at_resume?: number; overdue_tasks_at_resume?: ImportAnswerOverdueTasks[]; one_time: number; replaced?: number;
+  replaced_tasks?: ImportAnswerReplacedTasks[]; others?: ImportAnswerOthers[]; warnings?: string[];
 }
 
 interface ClusterAnswerBrokenLinks {

@@ -110,8 +110,10 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
         Failed = _failed,
         Replaced = _replaced,
         ReplacedTasks = _replaced == 0 ? null : _firstReplaced,
-        Overdue = sends.Overdue,
-        OverdueTasks = sends.FirstOverdue,
+        Overdue = sends.Overdue.Count,
+        OverdueTasks = sends.Overdue.First,
+        OverdueAtResume = sends.OverdueAtResume?.Count,
+        OverdueTasksAtResume = sends.OverdueAtResume?.First,
         OneTime = sends.OneTime,
         Errors = _errors.Select(static error => Describe(error.Key.Line, error.Value.Error) with
         {

@@ -14,46 +14,42 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// Counts what the tasks of an import will send, for its response. A backup has tasks that were deleted since, such as
 /// the timeouts of orders that were paid, and the person who restores it must see that first.
 /// </summary>
-internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IImportTarget target)
+internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IImportTarget target, bool isPaused)
 {
-    private const int MaxShown = 20;
-
     private readonly DuePlanner _planner = new(settings.MisfireThreshold, settings.ExpireAtMs);
     private readonly ScheduleCache _schedules = new();
-    private readonly List<OverdueTask> _shown = [];
 
-    /// <summary>How many tasks send a run as soon as they are imported.</summary>
-    public long Overdue { get; private set; }
+    /// <summary>The tasks that send a run as soon as they are imported.</summary>
+    public OverdueList Overdue { get; } = new();
+
+    /// <summary>Those that send a run as soon as they are resumed. Null unless the import pauses its tasks.</summary>
+    public OverdueList? OverdueAtResume { get; } = isPaused ? new() : null;
 
     /// <summary>How many one-time tasks have yet to run, now or later.</summary>
     public long OneTime { get; private set; }
 
-    public IReadOnlyList<OverdueTask> FirstOverdue => _shown;
-
     /// <summary>Counts a task that the import has created.</summary>
     public void Count(TaskRecordMessage task)
     {
-        var definition = task.Definition;
         var nowMs = state.NowMs;
-        if (definition.View.Type == TaskType.OneShot && RestoredTask.HasWork(task))
+        if (task.Definition.View.Type == TaskType.OneShot && RestoredTask.HasWork(task))
             OneTime++;
-        if (!RestoredTask.StartsAtOnce(task, nowMs))
+        if (!RestoredTask.IsDue(task, nowMs))
             return;
-        if (target.Queues.Of(definition.Span) is { Limits.IsPaused: true })
-            return;
-        var scheduledMs = FindTimeSentNow(RestoredTask.RecordOf(task, queue: null, target.Queues), nowMs);
-        if (scheduledMs == 0)
-            return;
+        CountIfSent(task, nowMs, Overdue);
+        if (OverdueAtResume is not null)
+            CountIfSent(Resumed(task), nowMs, OverdueAtResume);
+    }
 
-        Overdue++;
-        if (Overdue > MaxShown)
-            return;
-        _shown.Add(new OverdueTask
-        {
-            TaskId = new TaskId(task.TaskId).ToString(),
-            Name = ResponseValue.OrNull(definition.View.Name),
-            ScheduledTime = new Moment(scheduledMs),
-        });
+    /// <summary>A task that somebody had paused before the backup stays paused, but its open runs count.</summary>
+    private static TaskRecordMessage Resumed(TaskRecordMessage paused)
+    {
+        var task = paused.Clone();
+        if (task is { Phase: (int)TaskPhase.Paused, Pause.By: TaskWords.PausedByRestore })
+            task.Phase = (int)TaskPhase.Scheduled;
+        foreach (var run in RestoredTask.OpenRunsOf(task))
+            run.Held = false;
+        return task;
     }
 
     /// <summary>
@@ -63,18 +59,28 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
     private static bool WaitsForEarlier(TaskRecord task, long timeMs) =>
         task.Ordering.WaitsForEarlierTimes && new RecordAccount(task).FirstUnsettledMs < timeMs;
 
+    private void CountIfSent(TaskRecordMessage task, long nowMs, OverdueList overdue)
+    {
+        var isQueuePaused = target.Queues.Of(task.Definition.Span) is { Limits.IsPaused: true };
+        if (isQueuePaused || !RestoredTask.StartsAtOnce(task, nowMs))
+            return;
+        var scheduledMs = FindTimeSentNow(RestoredTask.RecordOf(task, queue: null, target.Queues), nowMs);
+        if (scheduledMs != 0)
+            overdue.Add(task, scheduledMs);
+    }
+
     /// <summary>The scheduled time of a run that the owner of the task would send now, or 0.</summary>
     private long FindTimeSentNow(TaskRecord task, long nowMs)
     {
-        var isPaused = task.Phase == TaskPhase.Paused;
+        var isTaskPaused = task.Phase == TaskPhase.Paused;
         foreach (var run in task.Runs)
         {
-            var isReady = ClaimRules.IsSentNow(task, run, nowMs, state.Tasks.Version) && !run.IsHeldBy(isPaused);
+            var isReady = ClaimRules.IsSentNow(task, run, nowMs, state.Tasks.Version) && !run.IsHeldBy(isTaskPaused);
             if (isReady && !WaitsForEarlier(task, run.ScheduledMs))
                 return run.ScheduledMs;
         }
 
-        return isPaused ? 0 : FindTimeStartedNow(task, nowMs);
+        return isTaskPaused ? 0 : FindTimeStartedNow(task, nowMs);
     }
 
     /// <summary>
@@ -105,5 +111,30 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
         // The owner would skip Monday as missed, but Tuesday can be due already.
         var isNextDue = claim.NextDueMs + claim.NextDelayMs <= nowMs;
         return isNextDue ? claim.NextDueMs : 0;
+    }
+}
+
+/// <summary>Counts tasks that send a run at once, and keeps the first ones.</summary>
+internal sealed class OverdueList
+{
+    private const int MaxShown = 20;
+
+    private readonly List<OverdueTask> _first = [];
+
+    public long Count { get; private set; }
+
+    public IReadOnlyList<OverdueTask> First => _first;
+
+    public void Add(TaskRecordMessage task, long scheduledMs)
+    {
+        Count++;
+        if (Count > MaxShown)
+            return;
+        _first.Add(new OverdueTask
+        {
+            TaskId = new TaskId(task.TaskId).ToString(),
+            Name = ResponseValue.OrNull(task.Definition.View.Name),
+            ScheduledTime = new Moment(scheduledMs),
+        });
     }
 }
