@@ -1,5 +1,6 @@
 using System.Globalization;
 using bench;
+using bench.Breadth;
 using bench.BullMq;
 using bench.Creates;
 using Demo;
@@ -22,6 +23,8 @@ switch (args)
         break;
     case ["backup", .. var options]:
         return await BackupProfile.RunAsync(options);
+    case ["breadth", .. var options]:
+        return await BreadthProfile.RunAsync(options);
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
     case ["bullmq", .. var options]:

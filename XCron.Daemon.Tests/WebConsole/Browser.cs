@@ -7,12 +7,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 [Parallelizable(ParallelScope.Self | ParallelScope.Fixtures)]
 internal sealed class Browser
 {
-    /// <summary>Names the browser's program where it is not on the PATH.</summary>
-    private const string Variable = "XCRON_TEST_BROWSER";
-
-    private static readonly string[] Names =
-        ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "microsoft-edge"];
-
     /// <summary>Playwright can wait for ever if its own Node.js does not start, as without libatomic1.</summary>
     private static readonly TimeSpan MaxStart = TimeSpan.FromMinutes(2);
 
@@ -29,8 +23,8 @@ internal sealed class Browser
         if (browser is null)
         {
             Assert.Ignore(
-                $"no browser: none of {string.Join(", ", Names)} is on the PATH; install one (apt-get install " +
-                $"chromium), or name its program in {Variable}");
+                $"no browser: none of {string.Join(", ", BrowserProgram.Names)} is on the PATH; install one " +
+                $"(apt-get install chromium), or name its program in {BrowserProgram.Variable}");
         }
 
         var context = await browser!.NewContextAsync(new BrowserNewContextOptions
@@ -52,29 +46,11 @@ internal sealed class Browser
         _playwright?.Dispose();
     }
 
-    /// <summary>Null where there is none on this machine.</summary>
-    public static async Task<IBrowser?> LaunchAsync(IPlaywright playwright) => FindProgram() is { } program
-        ? await playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
-        {
-            ExecutablePath = program,
-            Args = ["--no-sandbox"], // which the superuser of a container cannot have; the pages are our own
-        })
-        : null;
-
     private static async Task<IBrowser?> StartAsync()
     {
-        if (FindProgram() is null)
+        if (BrowserProgram.Find() is null)
             return null;
         _playwright = await Playwright.CreateAsync().WaitAsync(MaxStart, TimeProvider.System);
-        return await LaunchAsync(_playwright);
-    }
-
-    private static string? FindProgram()
-    {
-        if (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } named)
-            return named;
-        var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
-        return Names.SelectMany(name => folders.Select(folder => Path.Combine(folder, name)))
-            .FirstOrDefault(File.Exists);
+        return await BrowserProgram.LaunchAsync(_playwright);
     }
 }

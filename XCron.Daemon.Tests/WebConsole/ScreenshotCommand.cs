@@ -24,7 +24,7 @@ internal static class ScreenshotCommand
     public static async Task<int> RunAsync(string address, string folder)
     {
         using var playwright = await Playwright.CreateAsync();
-        await using var browser = await Browser.LaunchAsync(playwright);
+        await using var browser = await BrowserProgram.LaunchAsync(playwright);
         if (browser is null)
         {
             await Console.Error.WriteLineAsync("There is no Chromium on the PATH.");

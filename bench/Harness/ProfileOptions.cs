@@ -6,6 +6,7 @@ namespace bench.Harness;
 internal sealed class ProfileOptions
 {
     private readonly Dictionary<string, int> _numbers = [];
+    private readonly Dictionary<string, string> _texts = [];
 
     private ProfileOptions()
     {
@@ -23,7 +24,11 @@ internal sealed class ProfileOptions
     /// <param name="arguments">The arguments after the name of the profile.</param>
     /// <param name="usage">The options except --server, for the usage text.</param>
     /// <param name="numbers">The names of the options with whole numbers.</param>
-    public static ProfileOptions? Read(string[] arguments, string usage, params string[] numbers)
+    public static ProfileOptions? Read(string[] arguments, string usage, params string[] numbers) =>
+        Read(arguments, usage, numbers, texts: []);
+
+    /// <summary>The same, for a profile that also has options with any text.</summary>
+    public static ProfileOptions? Read(string[] arguments, string usage, string[] numbers, string[] texts)
     {
         var options = new ProfileOptions();
         for (var i = 0; i < arguments.Length; i += 2)
@@ -33,6 +38,9 @@ internal sealed class ProfileOptions
                 case (var name, { } value) when numbers.Contains(name)
                     && int.TryParse(value, CultureInfo.InvariantCulture, out var number):
                     options._numbers[name] = number;
+                    break;
+                case (var name, { } value) when texts.Contains(name):
+                    options._texts[name] = value;
                     break;
                 case ("--server", { } value) when File.Exists(value):
                     options.Server = Path.GetFullPath(value);
@@ -50,4 +58,6 @@ internal sealed class ProfileOptions
     }
 
     public int Number(string name, int usual) => _numbers.GetValueOrDefault(name, usual);
+
+    public string? Text(string name) => _texts.GetValueOrDefault(name);
 }

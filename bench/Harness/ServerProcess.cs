@@ -13,15 +13,13 @@ internal sealed class ServerProcess : IDisposable
     private readonly DirectoryInfo _directory;
     private Process _process;
 
-    private ServerProcess(string program, IEnumerable<string> arguments, DirectoryInfo directory, int port)
+    private ServerProcess(ProcessStartInfo start, DirectoryInfo directory, int port)
     {
         _directory = directory;
         Port = port;
-        _start = new ProcessStartInfo(program, arguments)
-        {
-            WorkingDirectory = directory.FullName,
-            RedirectStandardOutput = true,
-        };
+        _start = start;
+        _start.WorkingDirectory = directory.FullName;
+        _start.RedirectStandardOutput = true;
         _process = Start();
     }
 
@@ -39,7 +37,7 @@ internal sealed class ServerProcess : IDisposable
     {
         var port = FreePorts(1)[0];
         var program = typeof(ServerProcess).Assembly.Location;
-        return new ServerProcess("dotnet", [program, "bare-endpoint", $"{port}"], NewDirectory(), port)
+        return new ServerProcess(new("dotnet", [program, "bare-endpoint", $"{port}"]), NewDirectory(), port)
             .Ready($"http://127.0.0.1:{port}/readyz");
     }
 
@@ -55,6 +53,11 @@ internal sealed class ServerProcess : IDisposable
             daemons[i].Ready($"http://127.0.0.1:{ports[i * 3 + 1]}/readyz");
         return daemons;
     }
+
+    /// <summary>Returns how to start xcron. Uses the JIT build if no binary is given.</summary>
+    public static ProcessStartInfo StartOf(string? binary, IEnumerable<string> arguments) => binary is null
+        ? new("dotnet", arguments.Prepend(Path.Combine(AppContext.BaseDirectory, "XCron.Daemon.dll")))
+        : new(binary, arguments);
 
     /// <summary>Returns the binary from build.sh, or null if there is none.</summary>
     public static string? BuiltBinary()
@@ -110,9 +113,7 @@ internal sealed class ServerProcess : IDisposable
         ];
         if (peers is not null)
             arguments.AddRange(["--peer.peer_hosts", peers, "--peer.self", $"127.0.0.1:{ports[2]}"]);
-        if (binary is null)
-            arguments.Insert(0, Path.Combine(AppContext.BaseDirectory, "XCron.Daemon.dll"));
-        return new ServerProcess(binary ?? "dotnet", arguments, directory, ports[0]) { MonitorPort = ports[1] };
+        return new ServerProcess(StartOf(binary, arguments), directory, ports[0]) { MonitorPort = ports[1] };
     }
 
     private Process Start()

@@ -24,12 +24,19 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
     /// <summary>That of each callback in seconds, or null for the default.</summary>
     public int? Timeout { get; init; }
 
+    /// <summary>How often a batch is sent again if its outcome is unknown. Only for tasks with names.</summary>
+    public int Repeats { get; init; }
+
     public static string RandomName() => $"order/{Guid.NewGuid().ToString("N")[..20]}/cancel";
 
     /// <summary>Creates the tasks and returns how many seconds it took.</summary>
     /// <param name="count">The number of tasks.</param>
     /// <param name="dueSeconds">Returns when the task with the given number is due, in Unix seconds.</param>
-    public async Task<double> RunAsync(int count, Func<int, decimal> dueSeconds)
+    public Task<double> RunAsync(int count, Func<int, decimal> dueSeconds) =>
+        SendAsync(count, BatchSize, (batch, i) => Append(batch, i, dueSeconds(i)));
+
+    /// <summary>The same for any tasks. The caller appends the JSON of the task with the given number.</summary>
+    public async Task<double> SendAsync(int count, int batchSize, Action<StringBuilder, int> append)
     {
         var start = TimeProvider.System.GetTimestamp();
         var next = 0;
@@ -42,8 +49,8 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
         async Task CreateAsync()
         {
             int first;
-            while ((first = Interlocked.Add(ref next, BatchSize) - BatchSize) < count)
-                await CreateBatchAsync(first, Math.Min(BatchSize, count - first), dueSeconds);
+            while ((first = Interlocked.Add(ref next, batchSize) - batchSize) < count)
+                await CreateBatchAsync(first, Math.Min(batchSize, count - first), append);
         }
     }
 
@@ -59,28 +66,40 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
         }
     }
 
-    private async Task CreateBatchAsync(int first, int count, Func<int, decimal> dueSeconds)
+    private async Task CreateBatchAsync(int first, int count, Action<StringBuilder, int> append)
     {
         var batch = new StringBuilder("{\"tasks\":[");
         for (var i = first; i < first + count; i++)
+            append(batch.Append(i == first ? "" : ","), i);
+
+        var body = batch.Append("]}").ToString();
+        var text = await PostAsync(body);
+        for (var i = 0; i < Repeats && text.Contains("\"outcome_unknown\"", StringComparison.Ordinal); i++)
         {
-            batch.Append(CultureInfo.InvariantCulture, $"{(i == first ? "" : ",")}{{\"type\":2,\"format\":\"")
-                .Append(CultureInfo.InvariantCulture, $"{dueSeconds(i):0.###}\",")
-                .Append(Options)
-                .Append(IsNamed ? $"\"name\":\"{RandomName()}\"," : "")
-                .Append(queues == 0 ? "" : $"\"queue\":\"{QueueOf(i)}\",")
-                .Append(CultureInfo.InvariantCulture, $"\"callback\":{{\"url\":\"{callbackUrl}\",")
-                .Append(Timeout is null ? "" : $"\"timeout\":{Timeout},")
-                .Append("\"body\":").Append(BodyOf(i)).Append("}}");
+            await Console.Error.WriteLineAsync("  createTasks was not confirmed in time, and is sent again");
+            text = await PostAsync(body);
         }
 
-        using var content = new StringContent(batch.Append("]}").ToString(), Encoding.UTF8, "application/json");
-        using var answer = await client.PostAsync(new Uri("/xcron/createTasks", UriKind.Relative), content);
-        var text = await answer.Content.ReadAsStringAsync();
         var created = text.Split("\"code\":0,\"task_id\"").Length - 1;
         if (created != count)
             throw new IOException($"{created} of {count} were created: {text[..Math.Min(500, text.Length)]}");
     }
+
+    private async Task<string> PostAsync(string batch)
+    {
+        using var content = new StringContent(batch, Encoding.UTF8, "application/json");
+        using var answer = await client.PostAsync(new Uri("/xcron/createTasks", UriKind.Relative), content);
+        return await answer.Content.ReadAsStringAsync();
+    }
+
+    private void Append(StringBuilder batch, int i, decimal dueSeconds) => batch
+        .Append(CultureInfo.InvariantCulture, $"{{\"type\":2,\"format\":\"{dueSeconds:0.###}\",")
+        .Append(Options)
+        .Append(IsNamed ? $"\"name\":\"{RandomName()}\"," : "")
+        .Append(queues == 0 ? "" : $"\"queue\":\"{QueueOf(i)}\",")
+        .Append(CultureInfo.InvariantCulture, $"\"callback\":{{\"url\":\"{callbackUrl}\",")
+        .Append(Timeout is null ? "" : $"\"timeout\":{Timeout},")
+        .Append("\"body\":").Append(BodyOf(i)).Append("}}");
 
     private string QueueOf(int i) => string.Create(CultureInfo.InvariantCulture, $"queue-{i % queues}");
 
