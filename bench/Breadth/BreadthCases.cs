@@ -96,7 +96,8 @@ internal static class BreadthCases
         new("runFailed {'match':'$orders','dry_run':true}"),
         .. Each(
             "previewSchedule?format=@daily", $"timeline?{Week}", "status", "stats", "targets", "events", "listAlerts",
-            "cluster", "whoami", "/openapi/v2.json", "testCallback {'callback':{'url':'$url/ok'}}", "testAlert {}"),
+            "cluster", "whoami", "/openapi/v2.json", "testCallback {'callback':{'url':'$url/ok'}}", "testAlert {}",
+            "queryProgress?id=1"),
         new("xcron status") { ExitCode = 1, Has = "failed" },
         new("xcron list -n 20") { Has = "invoice/" },
         new("xcron list --prefix $tenant") { Has = "$order" },
