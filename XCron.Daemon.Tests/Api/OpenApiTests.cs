@@ -78,7 +78,7 @@ internal sealed class OpenApiTests
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by pause_time family match until note plan run_ids all_tasks all_pauses",
+                + "paused_by pause_time family match until note plan run_ids all_tasks all_pauses skip_healthy",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",

@@ -34,6 +34,26 @@ internal sealed class PlanTests : IDisposable
         Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 
+    [TestCase("retry")]
+    [TestCase("dismiss")]
+    public async Task Skipping_healthy_tasks_changes_only_the_number_of_unchanged_ones(string action)
+    {
+        await _world.CreateAsync("a/failed", "+1s", """ "retry": {"max_attempts": 1} """);
+        await _world.CreateAsync("a/waits", "+1h");
+        await _world.CreateAsync("a/job", "0 1 * * *", Once);
+        await _world.DoAsync("runTask", """{"name": "a/job"}""");
+        await _world.PassAsync(2);
+        var fields = $"\"action\": \"{action}\", \"name_prefix\": \"a/\"";
+
+        var all = await PlanAsync("changeTasks", fields);
+        var fast = await PlanAsync("changeTasks", $"{fields}, \"skip_healthy\": true");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(fast.GetProperty("changed").GetInt32(), Is.EqualTo(action == "retry" ? 2 : 1));
+        Assert.That(fast.GetProperty("plan").GetString(), Is.EqualTo(all.GetProperty("plan").GetString()));
+        Assert.That(fast.GetProperty("unchanged").GetInt32(), Is.EqualTo(all.GetProperty("unchanged").GetInt32() - 1));
+    }
+
     [Test]
     public async Task A_run_is_refused_if_it_needs_a_confirmation_that_its_plan_did_not_have()
     {

@@ -16,8 +16,8 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
     /// <summary>How many items to ask for at once.</summary>
     public int PageItems { get; init; } = 1000;
 
-    /// <summary>Set it if an item can come again on a later page. It is then listed only the first time.</summary>
-    public Func<TItem, string>? IdOf { get; init; }
+    /// <summary>Name it if an item can come again on a later page. It is then listed only the first time.</summary>
+    public string? IdField { get; init; }
 
     /// <summary>After the last item: whether the limit left some out.</summary>
     public bool HasMore { get; private set; }
@@ -32,6 +32,33 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
     public async IAsyncEnumerable<ApiReply<TItem>> ReadAsync()
+    {
+        await foreach (var items in ReadPagesAsync())
+        {
+            foreach (var item in items)
+                yield return new ApiReply<TItem>(item.Deserialize(ResponseJson.TypeOf<TItem>())!, item);
+        }
+    }
+
+    /// <summary>Writes all items as one object, like the data of one large page.</summary>
+    public async Task WriteJsonAsync(Terminal terminal)
+    {
+        // Nothing is written before the first page has come, so that an error leaves the output empty.
+        var start = $"{{\"{field}\":[";
+        var isFirst = true;
+        await foreach (var items in ReadPagesAsync().Where(static items => items.Length > 0))
+        {
+            var texts = items.Select(static item => PlainText.OfJson(item.GetRawText()));
+            Write((isFirst ? start : ",") + string.Join(',', texts));
+            isFirst = false;
+        }
+
+        Write($"{(isFirst ? start : "")}],\"complete\":{(IsComplete && !HasMore ? "true" : "false")}}}\n");
+
+        void Write(string text) => terminal.WriteRaw(Encoding.UTF8.GetBytes(text));
+    }
+
+    private async IAsyncEnumerable<JsonElement[]> ReadPagesAsync()
     {
         string? cursor = null;
         var left = limit;
@@ -48,33 +75,13 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
                 CompleteSince = since.Deserialize(ResponseJson.TypeOf<Moment>());
             if (page.TryGetProperty("warnings", out var warnings))
                 Warnings = [.. warnings.EnumerateArray().Select(static warning => warning.GetString()!)];
-            foreach (var item in page.GetProperty(field).EnumerateArray())
-            {
-                var data = item.Deserialize(ResponseJson.TypeOf<TItem>())!;
-                if (IdOf is not null && !listed.Add(IdOf(data)))
-                    continue;
-                left--;
-                yield return new ApiReply<TItem>(data, item);
-            }
+            JsonElement[] items = [.. page.GetProperty(field).EnumerateArray().Where(IsNew)];
+            left -= items.Length;
+            yield return items;
         }
         while (HasMore && left > 0);
-    }
 
-    /// <summary>Writes all items as one object, like the data of one large page.</summary>
-    public async Task WriteJsonAsync(Terminal terminal)
-    {
-        // Nothing is written before the first page has come, so that an error leaves the output empty.
-        var start = $"{{\"{field}\":[";
-        var isFirst = true;
-        await foreach (var item in ReadAsync())
-        {
-            Write((isFirst ? start : ",") + PlainText.OfJson(item.Json.GetRawText()));
-            isFirst = false;
-        }
-
-        Write($"{(isFirst ? start : "")}],\"complete\":{(IsComplete && !HasMore ? "true" : "false")}}}\n");
-
-        void Write(string text) => terminal.WriteRaw(Encoding.UTF8.GetBytes(text));
+        bool IsNew(JsonElement item) => IdField is null || listed.Add(item.GetProperty(IdField).GetString()!);
     }
 }
 
@@ -100,7 +107,7 @@ internal static class Listings
         this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>
         new(api, ApiRequest.Get("listTasks", query), "tasks", limit)
         {
-            IdOf = query.Any(static one => one is ("order", not ("id" or "name"))) ? static task => task.TaskId : null,
+            IdField = query.Any(static one => one is ("order", not ("id" or "name"))) ? "task_id" : null,
         };
 
     public static Listing<PastRunResponse> ListHistory(

@@ -12,7 +12,7 @@ internal sealed class SqliteNameOrderTests : IDisposable
     [
         new() { NamePrefix = "pay/" }, new() { NamePrefix = "order/777/" }, new() { NamePrefix = "none/" },
         new() { Type = TaskType.Periodic }, new() { Team = "pay/" }, new() { Match = "order/777/*" },
-        new() { NamePrefix = "pay/", Status = HistoryStatus.Ok },
+        new() { NamePrefix = "pay/", Status = HistoryStatus.Ok }, new() { Queue = "bank" },
         new() { NamePrefix = "order/19", Status = HistoryStatus.Failed },
     ];
 
@@ -21,7 +21,7 @@ internal sealed class SqliteNameOrderTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Test]
-    public void A_search_by_prefix_or_type_costs_about_the_same_in_ten_times_as_many_rows()
+    public void A_search_by_prefix_type_or_queue_costs_about_the_same_in_ten_times_as_many_rows()
     {
         var small = Seal(Shop(2000));
         var large = Seal(Shop(20_000));
@@ -31,7 +31,7 @@ internal sealed class SqliteNameOrderTests : IDisposable
             Assert.That(Search(large, query).Steps, Is.LessThan(1.5 * Search(small, query).Steps), $"{query}");
 
         static IEnumerable<HistoryRow> Shop(int rows) => Enumerable.Range(0, rows).Select(static row => row < 5
-            ? new HistoryRow { Type = (int)TaskType.Periodic, Name = "pay/settle" }
+            ? new HistoryRow { Type = (int)TaskType.Periodic, Name = "pay/settle", Queue = "bank" }
             : new HistoryRow { Type = (int)TaskType.OneShot, Name = $"order/{row}/cancel" });
     }
 

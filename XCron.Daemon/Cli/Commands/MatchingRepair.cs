@@ -31,7 +31,9 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync()
     {
-        var request = Plans.OfBulk(action, TaskFilters.Body(cli), until);
+        var fields = TaskFilters.Body(cli);
+        fields["skip_healthy"] = true;
+        var request = Plans.OfBulk(action, fields, until);
         var plan = (await cli.Api.PlanAsync<ChangeTasksResponse>(request)).Data;
         foreach (var task in plan.Tasks.Take(MaxNamed))
             cli.Terminal.Note($"  {task.Name ?? task.TaskId}  {task.Error}".TrimEnd());

@@ -38,6 +38,7 @@ internal static class SqliteRows
         CREATE INDEX IF NOT EXISTS by_name ON rows (name_hash) WHERE name_hash IS NOT NULL;
         CREATE INDEX IF NOT EXISTS by_task ON rows (task_id);
         CREATE INDEX IF NOT EXISTS by_status ON rows (status) WHERE status > 1;
+        CREATE INDEX IF NOT EXISTS by_queue ON rows (queue) WHERE queue IS NOT NULL;
         {SqliteNameOrder.Schema}
         """;
 
@@ -136,8 +137,11 @@ internal static class SqliteRows
         var wantedType = (query.Family ?? query.Match) is null ? query.Type : TaskType.OneShot;
         if (wantedType is { } type)
             yield return ("type = ?", [(long)type]);
+
+        // The default queue is NULL, and is not in the index by_queue.
+        var isByQueue = query.Queue is not (null or TaskQueue.Default) && !isOfOneTask && !isByStatus;
         if (query.Queue is { } queue)
-            yield return ("coalesce(queue, ?) = ?", [TaskQueue.Default, queue]);
+            yield return isByQueue ? ("queue = ?", [queue]) : ("coalesce(queue, ?) = ?", [TaskQueue.Default, queue]);
         if (query.BeginMs != 0)
             yield return ("ended_ms >= ?", [query.BeginMs]);
 

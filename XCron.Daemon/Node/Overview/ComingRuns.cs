@@ -47,7 +47,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var keyBuffer = new byte[ScheduleKey.UsualBytes];
         using var scan = query.Only is { } only
             ? new TaskScan(tasks, [only])
-            : new TaskScan(tasks) { OnlyPeriodic = query.Tasks.Type == TaskType.Periodic };
+            : query.Tasks.Scan(tasks);
         scan.DueByMs = query.UntilMs;
         while (scan.MoveNext())
         {

@@ -14,7 +14,12 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
     where TGroup : class, IFamilyGroup<TGroup>, new()
 {
+    private const int MaxJoinedPerGroup = 10;
+
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
+
+    // Families that have joined a merged group. Guessing again for each of their tasks takes longer than reading it.
+    private readonly Dictionary<string, Entry> _joined = new(StringComparer.Ordinal);
 
     // The guesses that have merged families. Invariant: _entries keeps an entry for the pattern of each guess.
     private readonly HashSet<IdGuess> _confirmed = [];
@@ -39,7 +44,9 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
             : task.WriteFamily(_bytes);
         var family = _letters.AsSpan(0, Encoding.UTF8.GetChars(bytes, _letters));
         var byName = _entries.GetAlternateLookup<ReadOnlySpan<char>>();
-        var entry = byName.TryGetValue(family, out var known) ? known : Add(family.ToString(), task);
+        var isKnown = byName.TryGetValue(family, out var known)
+            || _joined.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(family, out known);
+        var entry = isKnown ? known : Add(family.ToString(), task);
         entry?.IsPattern |= dropsQuery;
         return entry?.Group;
     }
@@ -58,7 +65,12 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
         // A new family joins the merged group at once if one of its guesses has already merged others. If none
         // has, FirstOrDefault returns an empty guess, whose Pattern is null.
         if (_confirmed.Count > 0 && guesses.FirstOrDefault(_confirmed.Contains).Pattern is { } pattern)
+        {
+            if (_joined.Count < MaxJoinedPerGroup * maxGroups)
+                _joined[family] = _entries[pattern];
             return _entries[pattern];
+        }
+
         if (_entries.Count >= maxGroups)
             return null;
 

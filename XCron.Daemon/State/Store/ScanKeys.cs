@@ -22,10 +22,15 @@ internal readonly record struct ScanKeys(long EarliestRunMs, TaskTraits Traits, 
             ? (byte)0
             : (byte)(1 + ((uint)name.GetHashCode(StringComparison.Ordinal) % byte.MaxValue));
 
-    private static TaskTraits TraitsOf(EncodedDefinition definition, TaskPhase phase, bool mayHaveFailed) =>
-        (definition.Type == TaskType.Periodic ? TaskTraits.Periodic : TaskTraits.None)
-        | (phase == TaskPhase.Paused ? TaskTraits.Paused : TaskTraits.None)
-        | (mayHaveFailed || phase is TaskPhase.Failed or TaskPhase.Expired ? TaskTraits.Troubled : TaskTraits.None);
+    private static TaskTraits TraitsOf(EncodedDefinition definition, TaskPhase phase, bool mayHaveFailed)
+    {
+        var traits = phase == TaskPhase.Paused ? TaskTraits.Paused : TaskTraits.None;
+        if (definition.Type == TaskType.Periodic)
+            traits |= TaskTraits.Periodic | TaskTraits.Repairable;
+        if (mayHaveFailed || phase is TaskPhase.Failed or TaskPhase.Expired)
+            traits |= TaskTraits.Troubled | TaskTraits.Repairable;
+        return traits;
+    }
 }
 
 /// <summary>Properties that few of all tasks have.</summary>
@@ -38,6 +43,9 @@ internal enum TaskTraits : byte
 
     /// <summary>The task has failed or expired, has had a failed run, or has an open run that may be one.</summary>
     Troubled = 4,
+
+    /// <summary>Periodic or troubled. No other task has a run to retry or to dismiss.</summary>
+    Repairable = 8,
 }
 
 /// <summary>Selects tasks by their <see cref="ScanKeys"/>. A new filter selects all.</summary>

@@ -94,7 +94,9 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
             if (!_locations.HasMore(FewTasks, after, filter))
                 return false;
             (_names ??= new(_locations, _pages)).Find(names, out var unnamed, out var named);
-            if (!_locations.HasMore(unnamed.Length + named.Length, after, filter))
+
+            // Finding a task by its id costs about twice as much as reading the next one.
+            if (!_locations.HasMore(2 * (unnamed.Length + named.Length), after, filter))
                 return false;
             ids.AddRange(unnamed);
             ids.AddRange(named);

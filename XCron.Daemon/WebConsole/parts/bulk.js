@@ -33,7 +33,8 @@ const Many = 1000;
 export async function changeMany(action, selection) {
   // The undo of a pause must not resume a task that had been paused until some time.
   const tasks = selection.tasks?.filter(task => action !== 'pause' || !task.paused || isPausedByRestore(task));
-  const request = { action, ...fieldsOf({ ...selection, tasks }) };
+  const repair = ['retry', 'dismiss'].includes(action) && { skip_healthy: true };
+  const request = { action, ...repair, ...fieldsOf({ ...selection, tasks }) };
   const plan = await postShown('changeTasks', { ...request, dry_run: true });
   const change = new Change(request, { ...selection, tasks }, plan);
   return change.run();

@@ -75,6 +75,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     private IEnumerable<TaskRecord> Matches()
     {
         using var scan = request.Scan(state.Tasks);
+        if (request.SkipsHealthy)
+            scan.Filter = scan.Filter with { Traits = scan.Filter.Traits | TaskTraits.Repairable };
         while (NextMatch(scan) is { } task)
             yield return task;
     }

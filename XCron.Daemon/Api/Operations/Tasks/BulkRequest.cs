@@ -19,6 +19,9 @@ internal sealed record BulkRequest(Intent Intent, TaskFilter Filter)
 
     public bool EndsAllPauses { get; init; }
 
+    /// <summary>Whether a repair need not count the tasks that cannot have anything to repair.</summary>
+    public bool SkipsHealthy { get; init; }
+
     /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
     public long UntilMs { get; init; }
 

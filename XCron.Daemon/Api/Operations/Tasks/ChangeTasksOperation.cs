@@ -49,6 +49,10 @@ internal sealed class ChangeTasksOperation(
             "all_pauses", "For a resume by a filter: ends all pauses, although they differ and one has a note.",
             static (body, value) => body.EndsAllPauses = value)
         .Flag(
+            "skip_healthy",
+            "For retry and dismiss: unchanged leaves out the one-time tasks without a failure. It is much faster then.",
+            static (body, value) => body.SkipsHealthy = value)
+        .Flag(
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
             static (body, value) => body.ListsIds = value)
         .Add(
@@ -88,6 +92,7 @@ internal sealed class ChangeTasksOperation(
             Runs = read.Runs?.ToLookup(static run => run.Task, static run => run.Sequence),
             ListsIds = read.ListsIds,
             EndsAllPauses = read.EndsAllPauses,
+            SkipsHealthy = read.SkipsHealthy,
             UntilMs = read.UntilMs,
         };
         return error;
@@ -231,6 +236,8 @@ internal sealed class ChangeTasksOperation(
         public bool ListsIds { get; set; }
 
         public bool EndsAllPauses { get; set; }
+
+        public bool SkipsHealthy { get; set; }
 
         public bool MeansAll { get; set; }
 
