@@ -32,7 +32,7 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         Assert.That((await CountAsync("state=paused"), writes), Is.EqualTo((370, 1)));
 
         await Server.PostAsync("/xcron/pauseTask", """{"name": "other/0"}""");
-        await SelectAllAsync("/tasks?q=tenant:4%20");
+        await SelectAllAsync("/tasks?q=tenant:4%20", hasFamilies: false);
         await Tab.ClickAsync("Resume");
         await Expect(Dialog.GetByLabel("do not resume")).Not.ToBeCheckedAsync();
         await Tab.ConfirmAsync("Resume 369 tasks?");
@@ -55,6 +55,20 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
 
         await Tab.SeesAsync("Deleted 2,101 tasks");
         Assert.That(await NamesAsync(""), Is.EqualTo(["late/0"]));
+    }
+
+    [Test]
+    public async Task Orders_that_go_into_the_row_of_their_family_do_not_stay_selected()
+    {
+        await CreateAsync("order", 10, "+1d");
+        await Tab.GoToAsync("/tasks");
+        await Tab.Page.Locator("#tasks thead input").CheckAsync();
+        await Tab.Page.Locator(".selection").WaitForAsync();
+
+        await CreateAsync("order", 50, "+1d", first: 10);
+
+        await Tab.Page.Locator("#families").WaitForAsync();
+        await Expect(Tab.Page.Locator(".selection")).ToHaveCountAsync(0);
     }
 
     [Test]
@@ -281,9 +295,13 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         await Expect(Tab.Page.GetByLabel("Status", new() { Exact = true })).ToHaveValueAsync("retrying");
     }
 
-    private async Task SelectAllAsync(string page)
+    private async Task SelectAllAsync(string page, bool hasFamilies = true)
     {
         await Tab.GoToAsync(page);
+
+        // The page shows single orders until it has counted their families.
+        await Tab.Page.Locator(hasFamilies ? "#families" : "#tasks").WaitForAsync();
+        await Expect(Tab.Page.Locator(".slow-answer")).ToHaveCountAsync(0);
         await Tab.Page.Locator("#tasks thead input").CheckAsync();
         await Tab.ClickAsync("Select all that match");
     }

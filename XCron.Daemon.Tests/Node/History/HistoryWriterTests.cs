@@ -292,8 +292,10 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
 
         var (copied, kept) = ((await node.ReadAsync()).Rows.Count, (await full.ReadAsync()).Rows.Count);
 
-        // Only whole files expire, so two nodes can differ by one of the seven that a full history has.
-        Assert.That(copied, Is.AtLeast(kept * 6 / 7), $"of {kept}");
+        // Only whole files expire, so two nodes can differ by one. Here, a full history has six or more.
+        int[] files = [.. full.Writer.Coverage.Files.Select(static file => file.Rows)];
+        Assert.That(files.Max(), Is.AtMost(kept / 6), string.Join(' ', files));
+        Assert.That(copied, Is.AtLeast(kept - files.Max()), $"of {kept}");
         Assert.That((string?[])[node.Trouble, full.Trouble], Is.All.EqualTo("history_short"));
         Assert.That(node.Writer.Reach, Is.LessThan(TimeSpan.FromSeconds(turns * 10)));
     }

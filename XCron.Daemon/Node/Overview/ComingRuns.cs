@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
@@ -45,9 +46,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var found = new FirstFew<TaskRun, RunCursor>(query.MaxRuns);
         var times = new Dictionary<ScheduleKey, List<long>>();
         var keyBuffer = new byte[ScheduleKey.UsualBytes];
-        using var scan = query.Only is { } only
-            ? new TaskScan(tasks, [only])
-            : query.Tasks.Scan(tasks);
+        using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : ScanFor(query.Tasks);
         scan.DueByMs = query.UntilMs;
         while (scan.MoveNext())
         {
@@ -82,6 +81,16 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         _soon.Dispose();
         _all.Dispose();
     }
+
+    /// <summary>A scan of the tasks that may match. The caller still checks each of them.</summary>
+    private TaskScan ScanFor(RunSelector selector) => new(tasks)
+    {
+        Filter = new() { Queue = selector.Queue is null ? null : ScanKeys.HashOfQueue(selector.Queue) },
+        OnlyPeriodic = selector.Type == TaskType.Periodic,
+        Names = selector.NamePrefix.Length > 0
+            ? NameRange.Of(Encoding.UTF8.GetBytes(selector.NamePrefix))
+            : NameRange.OfPattern(Encoding.UTF8.GetBytes(selector.Match ?? selector.Family ?? "")),
+    };
 
     private static bool MayHaveRunsIn(DueQuery query, in TaskFrame task)
     {

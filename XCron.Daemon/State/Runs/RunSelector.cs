@@ -1,8 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
@@ -43,16 +40,6 @@ internal record RunSelector
 
     /// <summary>No run that matches has ended earlier.</summary>
     public long BeginMs => Math.Max(SinceMs, EndedSinceMs);
-
-    /// <summary>A scan of the tasks that may match. The caller still checks each of them.</summary>
-    public TaskScan Scan(ITaskReader tasks) => new(tasks)
-    {
-        Filter = new() { Queue = Queue is null ? null : ScanKeys.HashOfQueue(Queue) },
-        OnlyPeriodic = Type == TaskType.Periodic,
-        Names = NamePrefix.Length > 0
-            ? NameRange.Of(Encoding.UTF8.GetBytes(NamePrefix))
-            : NameRange.OfPattern(Encoding.UTF8.GetBytes(Match ?? Family ?? "")),
-    };
 
     public bool MatchesTask(TaskType type, string name, string url, string queue, string? title) =>
         (Type is null || Type == type)

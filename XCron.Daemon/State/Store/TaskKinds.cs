@@ -35,7 +35,8 @@ internal sealed class TaskKinds(LocationIndex locations, FramePages pages)
     {
         var keys = new Dictionary<(byte Kind, long Step), int>();
         var groups = new List<AlikeGroup>();
-        var (lastKind, lastGroup) = (Unique, 0);
+        var lastKind = Unique;
+        var lastGroup = 0;
         foreach (var block in locations.Blocks)
         {
             foreach (ref var entry in block.AsSpan())

@@ -111,7 +111,13 @@ export function open() {
   const isOverview = () => !wanted.q && !wanted.type && !wanted.family && !wanted.match;
   const isCounting = () => families.isOverdue && hasHadSecondPage;
   const isFolded = () => isOverview() && (isCounting() || areMany(families.data, PageSize));
-  const refold = () => isFolded() !== isListFolded && search();
+  const refold = async () => {
+    if (isFolded() === isListFolded) return;
+    await search();
+
+    // Tasks that have gone into the row of their family must not stay selected unseen.
+    if (isListFolded && !isAllSelected) select([...selected.values()].filter(task => task.type !== Repeating), false);
+  };
   const matching = () => ({
     ...common(), q: wanted.q?.trim(), type: wanted.type, family: wanted.family, match: wanted.match,
   });

@@ -114,7 +114,8 @@ internal sealed partial class TeamHost
             ? hash
             : throw new FormatException();
 
-    [GeneratedRegex("\"uuid\":\"[^\"]*\",")]
+    /// <summary>The random ids: that of the request, and that of the listing in a cursor.</summary>
+    [GeneratedRegex("\"uuid\":\"[^\"]*\",|(?<=\"next_cursor\":\"[^\".]+\\.)[0-9a-f]{32}")]
     private static partial Regex Uuid();
 
     private async Task AddOthersAsync(string shared)

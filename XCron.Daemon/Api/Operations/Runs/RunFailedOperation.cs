@@ -2,7 +2,6 @@ using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
-using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
