@@ -260,12 +260,14 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         await Tab.SeesAsync("exists already");
         await Tab.Page.EvaluateAsync("history.back()");
         await Dialog.GetByText("Cancel").ClickAsync();
-        await Tab.Page.WaitForURLAsync("**/queues");
+
+        // This polls. WaitForURLAsync can miss an address that changes just as it begins to wait.
+        await Tab.Page.WaitForFunctionAsync("location.pathname.endsWith('/queues')");
         await Expect(Tab.Page.Locator("#queue_name")).ToHaveValueAsync("bank");
         await Tab.Page.Locator("#main").FocusAsync();
         await Tab.Page.Keyboard.PressAsync("n");
         await Tab.ConfirmAsync("Leave without saving?");
-        await Tab.Page.WaitForURLAsync("**/new");
+        await Tab.Page.WaitForFunctionAsync("location.pathname.endsWith('/new')");
 
         Assert.That((await DataAsync("listQueues")).ToString(), Does.Contain("\"max_concurrent\":2"));
     }
