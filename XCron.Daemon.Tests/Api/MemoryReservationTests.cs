@@ -93,6 +93,8 @@ internal sealed class MemoryReservationTests
     }
 
     [TestCase(0.05, true)]
+    [TestCase(0.5, false)]
+    [TestCase(0.55, false)]
     [TestCase(0.6, false)]
     [TestCase(0.75, false)]
     [TestCase(0.97, false)]

@@ -99,7 +99,8 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
 
     /// <summary>
     /// Whether there is memory to store the user and the note in each task that the command pauses. A command for
-    /// several tasks must leave a fifth of the memory free for other teams. The journal gets the note in any case.
+    /// several tasks must leave a fifth of the memory free for other teams, and a tenth for the rest of its own pauses.
+    /// The journal gets the note in any case.
     /// </summary>
     private bool HasRoomForNotes(ReadOnlySpan<byte> command, Author author)
     {
@@ -107,7 +108,7 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         const uint RestoreTag = (TaskCommand.RestoreFieldNumber << 3) | WireTag.Bytes;
         var isRestore = new WireReader(command).ReadTag() == RestoreTag;
         var tasks = isRestore ? 0 : CountMayBePaused(TaskCommand.Parser.ParseFrom(command));
-        var moreBytes = tasks > 1 ? ((long)tasks * author.CalculateSize()) + (budget.MaxTaskBytes() / 5) : 0;
+        var moreBytes = tasks > 1 ? ((long)tasks * author.CalculateSize()) + (budget.MaxTaskBytes() / 10 * 3) : 0;
         return budget.RefuseGrowth(moreBytes) is null;
 
         // A create can make its tasks paused, so each of them counts.
