@@ -16,7 +16,7 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
     /// <summary>How many items to ask for at once.</summary>
     public int PageItems { get; init; } = 1000;
 
-    /// <summary>Name it if an item can come again on a later page. It is then listed only the first time.</summary>
+    /// <summary>The field with the id of an item. If it is set, an item that comes again is dropped.</summary>
     public string? IdField { get; init; }
 
     /// <summary>After the last item: whether the limit left some out.</summary>

@@ -19,7 +19,7 @@ internal sealed record BulkRequest(Intent Intent, TaskFilter Filter)
 
     public bool EndsAllPauses { get; init; }
 
-    /// <summary>Whether a repair need not count the tasks that cannot have anything to repair.</summary>
+    /// <summary>Whether a repair skips the one-time tasks that never failed, and does not count them.</summary>
     public bool SkipsHealthy { get; init; }
 
     /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>

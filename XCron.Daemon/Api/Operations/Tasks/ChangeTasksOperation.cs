@@ -50,7 +50,7 @@ internal sealed class ChangeTasksOperation(
             static (body, value) => body.EndsAllPauses = value)
         .Flag(
             "skip_healthy",
-            "For retry and dismiss: unchanged leaves out the one-time tasks without a failure. It is much faster then.",
+            "Makes a retry or a dismissal faster. It skips one-time tasks that never failed, and does not count them.",
             static (body, value) => body.SkipsHealthy = value)
         .Flag(
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
