@@ -28,13 +28,13 @@ jobs:
         with:
           node-version: 24
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: bash .ci/site artifacts/site
         env:
           SITE_BASE: ${{ steps.pages.outputs.base_path }}/
           SITE_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}/blob/main/
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: artifacts/site
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

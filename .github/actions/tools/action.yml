@@ -10,7 +10,7 @@ runs:
     - uses: actions/setup-node@v6
       with:
         node-version: 24
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
