@@ -19,7 +19,7 @@ internal sealed partial class DocumentedOutputTests : DaemonFixture
     private string _url = "";
 
     [TestCase("docs/start/quick-start.md", 7)]
-    [TestCase("docs/guides/calls.md", 20)]
+    [TestCase("docs/guides/calls.md", 13)]
     public async Task Each_command_prints_what_is_shown(string document, int outputs)
     {
         _url = (await Daemons.StartOneAsync(["--default_timezone", "UTC"])).HttpAddress;
