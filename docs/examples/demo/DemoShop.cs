@@ -66,7 +66,7 @@ internal sealed class DemoShop : IAsyncDisposable
     private async Task CreateAsync(ShopTask task)
     {
         var (code, _) = await _api.PostAsync("createTask", $$"""
-            {"type":{{(task.IsOnce ? 2 : 1)}},"format":"{{task.Schedule}}","name":"{{task.Name}}",
+            {"format":"{{task.Schedule}}","name":"{{task.Name}}",
              "callback":{"url":"{{_services.UrlOf(task.Service)}}{{task.Path}}","body":{{task.Body}},
                          "headers":{"Authorization":"Bearer shop-{{task.Team}}"},"timeout":10},
              "retry":{"max_attempts":{{task.MaxAttempts}},"min_backoff":2},

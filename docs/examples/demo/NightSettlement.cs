@@ -50,7 +50,7 @@ internal sealed class NightSettlement(DemoApi api)
                 ? $"\"format\":\"0 {Hour} * * *\",\"timezone\":\"UTC\""
                 : $"\"format\":\"@after {Steps[i - 1].Name}\"";
             await api.PostAsync("createTask", $$"""
-                {"type":1,{{schedule}},"name":"{{Steps[i].Name}}","tags":{"team":"payments"},
+                {"name":"{{Steps[i].Name}}",{{schedule}},"tags":{"team":"payments"},
                  "async":{"timeout":7200,"heartbeat":60},"callback":{"url":"{{serviceUrl}}{{Path}}"} }
                 """);
         }

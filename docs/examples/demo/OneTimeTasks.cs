@@ -65,7 +65,7 @@ internal sealed class OneTimeTasks(DemoApi api, ShopServices services)
         TaskOf($"order/{number}/cancel", $"+{seconds}s", ShopService.Orders, $"/cancel/{number}", retry);
 
     private string TaskOf(string name, string format, ShopService service, string path, string retry) => $$"""
-        {"type":2,"format":"{{format}}","name":"{{name}}","tags":{"{{Tag}}":"shop"},{{retry}}
+        {"format":"{{format}}","name":"{{name}}","tags":{"{{Tag}}":"shop"},{{retry}}
          "callback":{"url":"{{services.UrlOf(service)}}{{path}}"} }
         """;
 }

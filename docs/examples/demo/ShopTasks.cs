@@ -21,8 +21,6 @@ internal sealed record ShopTask(
 
     public int? DoneWithinSeconds { get; init; }
 
-    public bool IsOnce => Schedule[0] == '+';
-
     /// <summary>The services that bear only so much have queues of their own.</summary>
     public string Queue => Service switch
     {
