@@ -1,4 +1,4 @@
-# docs/operate/kubernetes.md explains upgrades, growth, new secrets and recovery.
+# docs/operate/kubernetes.md explains upgrades, growth and recovery.
 
 # All objects are named after the release. "helm install xcron" gives the names of the plain manifest.
 # Another name can be chosen only at the install, because the disks have it too.
@@ -23,6 +23,8 @@ guardRollouts: false
 # Stops all nodes, and gives each disk a pod in which you can run "xcron recover".
 recovery: false
 
+# Tasks may use 30% of the memory limit, and less below 375Mi. So 1Gi holds about 400,000 orders, and a million need
+# 2.5Gi. See docs/operate/production.md.
 resources:
   requests: {cpu: 250m, memory: 256Mi}
   limits: {memory: 1Gi}
@@ -37,7 +39,8 @@ storage:
 keys:
   # Default: the name of the other objects. Each further key of the secret becomes a file in /etc/xcron.
   secret: ""
-  # For example from "openssl rand -hex 32". While you replace it, a list of the old and the new one.
+  # For example from "openssl rand -hex 32". To replace it without a restart, set [OLD, NEW] and upgrade. When every
+  # pod has logged "Changed: [peer] shared_secret", set only the new one.
   sharedSecret: ""
   # Entries for [auth] api_keys, from "xcron --hash-key". Required with sharedSecret, unless settings has an issuer.
   apiKeys: []
