@@ -17,6 +17,8 @@ internal sealed class GuidesTests : DaemonFixture
     private FakeShell _shell = null!;
     private Process? _shop;
 
+    private OrdersTable Orders => new(Path.Join(_node.Directory, "shop.db"));
+
     [TearDown]
     public void StopShop()
     {
@@ -110,6 +112,51 @@ internal sealed class GuidesTests : DaemonFixture
         Assert.That(await PostAsync($"/orders/{punctual}/paid"), Is.EqualTo("paid"));
         Assert.That(await XCronAsync("run", "order/sweep", "--wait"), Does.Contain("0 cancelled"));
     }
+
+    [Test]
+    [Category("Smoke")]
+    public async Task An_extended_order_is_cancelled_only_by_the_task_for_its_new_time()
+    {
+        await StartAsync("orders", "order/sweep");
+        var id = await PostAsync("/orders");
+        var oldTime = Orders.ExpiresOf(id);
+        await UntilTaskAsync(id, oldTime);
+        await Eventually.HoldsAsync(() => Task.FromResult((NowMs / 1000) + 1800 > oldTime), () => "the next second");
+
+        Assert.That(await PostAsync($"/orders/{id}/extend"), Is.EqualTo("extended"));
+
+        var newTime = Orders.ExpiresOf(id);
+        Assert.That(newTime, Is.GreaterThan(oldTime));
+        await UntilTaskAsync(id, newTime);
+
+        // The callback for the old time was already on its way.
+        await XCronAsync("run", "order/cancel", "--body", $$"""{"id": "{{id}}", "expires": {{oldTime}}}""", "--wait");
+        Assert.That(Orders.StatusOf(id), Is.EqualTo("unpaid"));
+
+        await XCronAsync("run", $"order/{id}/cancel", "--extra", "--wait");
+        Assert.That(Orders.StatusOf(id), Is.EqualTo("cancelled"));
+        Assert.That(await PostAsync($"/orders/{id}/extend"), Is.EqualTo("too late"));
+    }
+
+    [Test]
+    public async Task An_order_whose_task_has_got_only_a_new_time_is_still_cancelled_on_time()
+    {
+        await StartAsync("orders", "order/sweep");
+        var id = await PostAsync("/orders");
+        await UntilTaskAsync(id, Orders.ExpiresOf(id));
+        var newTime = (NowMs / 1000) + 3;
+
+        Orders.SetExpires(id, newTime);
+        await _node.PostAsync("/xcron/updateTask", $$"""{"name": "order/{{id}}/cancel", "format": "+0s"}""");
+
+        await Orders.UntilCancelledAsync(id);
+        Assert.That(NowMs / 1000, Is.AtLeast(newTime));
+    }
+
+    private Task UntilTaskAsync(string id, long time) => Eventually.HoldsAsync(
+        async () => (await _node.GetAsync($"/xcron/queryTask?name=order/{id}/cancel"))
+            .TryGetProperty("data", out var task) && task.GetProperty("format").GetString() == $"{time}",
+        () => _node.Output);
 
     private async Task StartAsync(string guide, string task)
     {

@@ -1,15 +1,15 @@
 using System.Diagnostics;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
-/// <summary>The programs of the orders recipe that use plain HTTP. .ci/release installs what they need.</summary>
+/// <summary>The programs of the orders recipe that use plain HTTP. Only .ci/release installs Express.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
-[Category("Release")]
-[TestFixture("express")]
+[TestFixture("express", Category = "Release")]
 [TestFixture("flask")]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class PlainOrdersTests(string framework) : DaemonFixture
@@ -17,6 +17,8 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
     private readonly int[] _ports = FreePorts.Take(2);
     private DaemonProcess _node = null!;
     private Process? _shop;
+
+    private OrdersTable Orders => new(Path.Join(_node.Directory, "shop.db"));
 
     [SetUp]
     public async Task StartNodeAsync() =>
@@ -43,17 +45,61 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
         _node.Start();
         await _node.WaitUntilReadyAsync();
 
-        await UntilTaskAsync(punctual, "scheduled");
+        await UntilTaskAsync(TaskOf(punctual), "scheduled");
         Assert.That(await PostAsync($"/orders/{punctual}/paid"), Is.EqualTo("paid"));
         foreach (var id in (string[])[late, punctual])
-        {
-            await _node.PostAsync("/xcron/updateTask", $$"""{"name": "order/{{id}}/cancel", "format": "+0s"}""");
-            await UntilTaskAsync(id, "completed");
-        }
+            await RunNowAsync(TaskOf(id));
 
         Assert.That(await PostAsync($"/orders/{expired}/paid"), Is.EqualTo("refund"));
         Assert.That(await PostAsync($"/orders/{late}/paid"), Is.EqualTo("refund"));
         Assert.That(await PostAsync($"/orders/{punctual}/paid"), Is.EqualTo("paid"));
+    }
+
+    [Test]
+    [Category("Smoke")]
+    public async Task An_order_that_is_extended_while_the_loop_sends_its_old_time_gets_a_task_for_its_new_time()
+    {
+        using var answer = new ManualResetEventSlim();
+        var (id, oldTask) = await ExtendDuringCallAsync(paySeconds: 1800, answer);
+
+        // The old task has even finished before the loop gets its answer.
+        await RunNowAsync(oldTask);
+        answer.Set();
+
+        await UntilTaskAsync(TaskOf(id), "scheduled");
+        Assert.That(Orders.StatusOf(id), Is.EqualTo("unpaid"));
+        await RunNowAsync(TaskOf(id));
+        Assert.That(Orders.StatusOf(id), Is.EqualTo("cancelled"));
+        Assert.That(await PostAsync($"/orders/{id}/extend"), Is.EqualTo("too late"));
+    }
+
+    [Test]
+    public async Task An_extended_order_is_cancelled_at_its_new_time_and_not_at_its_old_one()
+    {
+        using var answer = new ManualResetEventSlim();
+        var (id, oldTask) = await ExtendDuringCallAsync(paySeconds: 5, answer);
+        answer.Set();
+
+        await Orders.UntilCancelledAsync(id);
+
+        Assert.That(NowMs / 1000, Is.AtLeast(Orders.ExpiresOf(id)));
+        await UntilTaskAsync(oldTask, "completed");
+    }
+
+    [Test]
+    public async Task An_order_whose_task_has_got_only_a_new_time_is_still_cancelled_on_time()
+    {
+        await StartShopAsync(paySeconds: 1800);
+        var id = await PostAsync("/orders");
+        var task = TaskOf(id);
+        await UntilTaskAsync(task, "scheduled");
+        var newTime = (NowMs / 1000) + 3;
+
+        Orders.SetExpires(id, newTime);
+        await RunNowAsync(task);
+
+        await Orders.UntilCancelledAsync(id);
+        Assert.That(NowMs / 1000, Is.AtLeast(newTime));
     }
 
     [Test]
@@ -73,8 +119,8 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
     {
         await StartShopAsync(paySeconds: 1800);
         var id = await PostAsync("/orders");
-        await UntilTaskAsync(id, "scheduled");
-        var callback = (await _node.GetAsync($"/xcron/queryTask?name=order/{id}/cancel"))
+        await UntilTaskAsync(TaskOf(id), "scheduled");
+        var callback = (await _node.GetAsync($"/xcron/queryTask?name={TaskOf(id)}"))
             .GetProperty("data").GetProperty("callback");
         var (url, body) = (callback.GetProperty("url"), callback.GetProperty("body").GetRawText());
 
@@ -101,13 +147,44 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
             $"v1,other v1,{Convert.ToBase64String(HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(head + body)))}";
     }
 
-    private Task UntilTaskAsync(string id, string state) => Eventually.HoldsAsync(
-        async () => (await _node.GetAsync($"/xcron/queryTask?name=order/{id}/cancel"))
+    /// <summary>
+    /// The receiver stands for a slow node. It holds the first call of the loop, which reaches xcron only after the
+    /// extension. It refuses later calls, so the loop goes on to the real node.
+    /// </summary>
+    private async Task<(string Id, string OldTask)> ExtendDuringCallAsync(int paySeconds, ManualResetEventSlim answer)
+    {
+        Receiver.Text = static _ => """{"data": {"results": [{"code": 0}]}}""";
+        Receiver.Answer = _ => Receiver.Callbacks.Count == 1 && answer.Wait(Eventually.Limit)
+            ? HttpStatusCode.OK
+            : HttpStatusCode.ServiceUnavailable;
+        await StartShopAsync(paySeconds, Receiver.Url);
+        var id = await PostAsync("/orders");
+        var (oldTask, oldTime) = (TaskOf(id), Orders.ExpiresOf(id));
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(Receiver.Callbacks.Count > 0 && (NowMs / 1000) + paySeconds > oldTime),
+            () => "the loop sends nothing");
+
+        Assert.That(await PostAsync($"/orders/{id}/extend"), Is.EqualTo("extended"));
+        Assert.That(Orders.ExpiresOf(id), Is.GreaterThan(oldTime));
+        await _node.PostAsync("/xcron/createTasks", Receiver.Callbacks.First().Body);
+        return (id, oldTask);
+    }
+
+    private string TaskOf(string id) => $"order/{id}/cancel/{Orders.ExpiresOf(id)}";
+
+    private async Task RunNowAsync(string task)
+    {
+        await _node.PostAsync("/xcron/updateTask", $$"""{"name": "{{task}}", "format": "+0s"}""");
+        await UntilTaskAsync(task, "completed");
+    }
+
+    private Task UntilTaskAsync(string name, string state) => Eventually.HoldsAsync(
+        async () => (await _node.GetAsync($"/xcron/queryTask?name={name}"))
             .TryGetProperty("data", out var task) && task.GetProperty("state").GetString() == state,
         () => _node.Output);
 
-    /// <summary>The first of its two nodes is always down.</summary>
-    private async Task StartShopAsync(int paySeconds)
+    /// <summary>By default, the first of its two nodes is always down.</summary>
+    private async Task StartShopAsync(int paySeconds, string? firstNode = null)
     {
         KillShop();
         var start = framework == "flask"
@@ -115,7 +192,7 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
             : new ProcessStartInfo("npm", ["start", "--silent", "--prefix", "artifacts/express"]);
         start.WorkingDirectory = DocumentsTests.Root;
         start.Environment["PORT"] = $"{_ports[0]}";
-        start.Environment["XCRON_NODES"] = $"http://127.0.0.1:{_ports[1]} {_node.HttpAddress}";
+        start.Environment["XCRON_NODES"] = $"{firstNode ?? $"http://127.0.0.1:{_ports[1]}"} {_node.HttpAddress}";
         start.Environment["PAY_SECONDS"] = $"{paySeconds}";
         start.Environment["WEBHOOK_SECRET"] = DocumentedCodeTests.Secret;
         start.Environment["DATABASE"] = Path.Join(_node.Directory, "shop.db");

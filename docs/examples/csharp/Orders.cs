@@ -16,6 +16,7 @@ internal static class Orders
 
         // These stand for your shop's API, which has its own login.
         app.MapPost("/orders", CreateAsync);
+        app.MapPost("/orders/{id}/extend", ExtendAsync);
         app.MapPost("/orders/{id}/paid", PayAsync);
     }
 
@@ -29,9 +30,7 @@ internal static class Orders
             Expires = Now + settings.GetValue("PAY_SECONDS", 1800),
             Lines = [new() { Item = 42 }, new() { Item = 43 }],
         };
-        var task = XCronTask.At(
-            $"order/{order.Id}/cancel", DateTimeOffset.FromUnixTimeSeconds(order.Expires), "order/cancel",
-            new Expiry(order.Id, order.Expires));
+        var task = TaskOf(order.Id, order.Expires);
 
         // With EnableRetryOnFailure, EF Core repeats the transaction if the connection breaks. So it must not take the
         // order and its lines for saved before the commit. If the commit gets no answer, it looks for the order.
@@ -47,20 +46,56 @@ internal static class Orders
         return order.Id;
     }
 
+    /// <summary>The update locks the order, so the tasks of two extensions reach xcron in the right sequence.</summary>
+    private static async Task<string> ExtendAsync(string id, Store db, XCronOutbox outbox, IConfiguration settings)
+    {
+        var expires = Now + settings.GetValue("PAY_SECONDS", 1800);
+        return await db.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            var changed =
+                await Unpaid(db, id).ExecuteUpdateAsync(change => change.SetProperty(order => order.Expires, expires));
+            if (changed == 0)
+                return "too late";
+
+            await outbox.ScheduleAsync(transaction.GetDbTransaction(), TaskOf(id, expires));
+            await transaction.CommitAsync();
+            return "extended";
+        });
+    }
+
     private static async Task<string> PayAsync(string id, Store db) =>
         await SetAsync(db.Orders.Where(order => order.Id == id && order.Status != "cancelled"), "paid") == 1
             ? "paid"
             : "refund";
 
-    /// <summary>The task of one order calls this. It can come twice, late, or after the payment.</summary>
-    private static async Task CancelAsync(Expiry expiry, Store db) => await SetAsync(
-        db.Orders.Where(order => order.Id == expiry.Id && order.Expires == expiry.Expires && order.Status == "unpaid"),
-        "cancelled");
+    /// <summary>The task of one order calls this. It can come twice, late, or after a payment or extension.</summary>
+    private static async Task CancelAsync(Expiry expiry, Store db, XCronOutbox outbox)
+    {
+        await SetAsync(Unpaid(db, expiry.Id).Where(order => order.Expires == expiry.Expires), "cancelled");
+        if (await Unpaid(db, expiry.Id).SingleOrDefaultAsync() is not { } extended)
+            return;
+
+        // An order that is still unpaid has another time. Make sure that it has a task for that time.
+        await db.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            await outbox.ScheduleAsync(transaction.GetDbTransaction(), TaskOf(extended.Id, extended.Expires));
+            await transaction.CommitAsync();
+        });
+    }
 
     /// <summary>It has no schedule. Run it after you have restored a backup of xcron or of the shop.</summary>
     private static async Task<string> SweepAsync(Store db) =>
         await SetAsync(db.Orders.Where(order => order.Status == "unpaid" && order.Expires <= Now), "cancelled")
         + " cancelled";
+
+    private static XCronTask TaskOf(string id, long expires) => XCronTask.At(
+        $"order/{id}/cancel", DateTimeOffset.FromUnixTimeSeconds(expires), "order/cancel", new Expiry(id, expires),
+        new() { Replace = true });
+
+    private static IQueryable<Order> Unpaid(Store db, string id) =>
+        db.Orders.Where(order => order.Id == id && order.Status == "unpaid");
 
     private static Task<int> SetAsync(IQueryable<Order> orders, string status) =>
         orders.ExecuteUpdateAsync(change => change.SetProperty(order => order.Status, status));

@@ -27,10 +27,13 @@ db.exec(`
 
 const now = (): number => Date.now() / 1000
 
-/** This can come twice, late, or after the payment. */
+/** This can come twice, late, after the payment, or after an extension. */
 function cancel(order: Order): void {
   db.prepare("UPDATE orders SET status = 'cancelled' WHERE id = ? AND expires = ? AND status = 'unpaid'")
     .run(order.id, order.expires)
+
+  // An order that is still unpaid has another time. The loop makes sure that it has a task for that time.
+  db.prepare("UPDATE orders SET has_task = 0 WHERE id = ? AND status = 'unpaid'").run(order.id)
 }
 
 function isGenuine(request: Request, body: Buffer): boolean {
@@ -47,10 +50,10 @@ function isGenuine(request: Request, body: Buffer): boolean {
     .some(given => given.length === expected.length && timingSafeEqual(given, expected))
 }
 
-/** The name and the fixed time make it safe to send a task twice, also from two instances. */
+/** Each time of an order has its own task. So it is safe to send a task twice or late, also from two instances. */
 async function createTasks(node: string, orders: Order[]): Promise<void> {
   const tasks = orders.map(({ id, expires }) => ({
-    name: `order/${id}/cancel`, type: 2, format: String(expires), if_past: 'run',
+    name: `order/${id}/cancel/${expires}`, format: String(expires), if_past: 'run',
     callback: { url: cancelUrl.href, body: { id, expires } },
   }))
   const response = await fetch(`${node}/xcron/createTasks`, {
@@ -61,10 +64,11 @@ async function createTasks(node: string, orders: Order[]): Promise<void> {
   })
   if (!response.ok) throw new Error(await response.text())
 
-  // The call succeeds even if xcron refuses some of its tasks.
+  // The call succeeds even if xcron refuses some of its tasks. An order may have been extended during the call.
   const { results } = (await response.json() as Created).data
-  for (const [index, { id }] of orders.entries()) {
-    if (results[index].code === 0) db.prepare('UPDATE orders SET has_task = 1 WHERE id = ?').run(id)
+  const mark = db.prepare('UPDATE orders SET has_task = 1 WHERE id = ? AND expires = ?')
+  for (const [index, { id, expires }] of orders.entries()) {
+    if (results[index].code === 0) mark.run(id, expires)
     else console.error(`xcron refused the task of order ${id}: ${results[index].message}`)
   }
 }
@@ -97,11 +101,16 @@ app.post('/xcron/cancel', express.raw({ type: '*/*' }), (request, response) => {
 })
 app.use(express.json())
 
-// These two stand for your shop's API, which has its own login. No customer waits for xcron.
+// These stand for your shop's API, which has its own login. No customer waits for xcron.
 app.post('/orders', (_, response) => {
   const id = randomUUID()
   db.prepare("INSERT INTO orders (id, status, expires) VALUES (?, 'unpaid', ?)").run(id, Math.ceil(now()) + paySeconds)
   response.send(id)
+})
+app.post('/orders/:id/extend', (request, response) => {
+  const { changes } = db.prepare("UPDATE orders SET expires = ?, has_task = 0 WHERE id = ? AND status = 'unpaid'")
+    .run(Math.ceil(now()) + paySeconds, request.params.id)
+  response.send(changes === 1 ? 'extended' : 'too late')
 })
 app.post('/orders/:id/paid', (request, response) => {
   const { changes } =

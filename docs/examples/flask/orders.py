@@ -47,8 +47,11 @@ def change(sql: str, *values: object) -> int:
 
 
 def cancel(order: Order) -> None:
-    """This can come twice, late, or after the payment."""
+    """This can come twice, late, after the payment, or after an extension."""
     change("UPDATE orders SET status = 'cancelled' WHERE id = ? AND expires = ? AND status = 'unpaid'", *order)
+
+    # An order that is still unpaid has another time. The loop makes sure that it has a task for that time.
+    change("UPDATE orders SET has_task = 0 WHERE id = ? AND status = 'unpaid'", order.id)
 
 
 def is_genuine(body: bytes) -> bool:
@@ -67,9 +70,9 @@ def is_genuine(body: bytes) -> bool:
 
 
 def create_tasks(node: str, orders: list[Order]) -> None:
-    """The name and the fixed time make it safe to send a task twice, also from two instances."""
+    """Each time of an order has its own task. So it is safe to send a task twice or late, also from two instances."""
     tasks = [{
-        "name": f"order/{order.id}/cancel", "type": 2, "format": str(order.expires), "if_past": "run",
+        "name": f"order/{order.id}/cancel/{order.expires}", "format": str(order.expires), "if_past": "run",
         "callback": {"url": CANCEL_URL.geturl(), "body": order._asdict()},
     } for order in orders]
     call = Request(f"{node}/xcron/createTasks", json.dumps({"tasks": tasks}).encode())
@@ -82,10 +85,10 @@ def create_tasks(node: str, orders: list[Order]) -> None:
     except HTTPError as refusal:
         raise RuntimeError(refusal.read().decode()) from refusal
 
-    # The call succeeds even if xcron refuses some of its tasks.
+    # The call succeeds even if xcron refuses some of its tasks. An order may have been extended during the call.
     for order, result in zip(orders, results):
         if result["code"] == 0:
-            change("UPDATE orders SET has_task = 1 WHERE id = ?", order.id)
+            change("UPDATE orders SET has_task = 1 WHERE id = ? AND expires = ?", *order)
         else:
             app.logger.error("xcron refused the task of order %s: %s", order.id, result["message"])
 
@@ -123,12 +126,20 @@ def receive() -> str:
     return "OK"
 
 
-# These two stand for your shop's API, which has its own login. No customer waits for xcron.
+# These stand for your shop's API, which has its own login. No customer waits for xcron.
 @app.post("/orders")
 def create() -> str:
     order = Order(str(uuid.uuid4()), math.ceil(time.time()) + PAY_SECONDS)
     change("INSERT INTO orders (id, status, expires) VALUES (?, 'unpaid', ?)", *order)
     return order.id
+
+
+@app.post("/orders/<order_id>/extend")
+def extend(order_id: str) -> str:
+    expires = math.ceil(time.time()) + PAY_SECONDS
+    changed = change(
+        "UPDATE orders SET expires = ?, has_task = 0 WHERE id = ? AND status = 'unpaid'", expires, order_id)
+    return "extended" if changed == 1 else "too late"
 
 
 @app.post("/orders/<order_id>/paid")

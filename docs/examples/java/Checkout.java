@@ -1,5 +1,4 @@
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.UUID;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -23,12 +22,22 @@ public class Checkout {
     @PostMapping("/orders")
     public String create() {
         var id = UUID.randomUUID().toString();
-        var expires = Instant.now().plusSeconds(paySeconds).truncatedTo(ChronoUnit.SECONDS);
-        db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires.getEpochSecond());
-        var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel")
-            .body(Map.of("id", id, "expires", expires.getEpochSecond()));
-        jobs.scheduleInTransaction(task.build());
+        long expires = Instant.now().getEpochSecond() + paySeconds;
+        db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires);
+        scheduleExpiry(id, expires);
         return id;
+    }
+
+    /** The update locks the order, so the tasks of two extensions reach xcron in the right sequence. */
+    @Transactional
+    @PostMapping("/orders/{id}/extend")
+    public String extend(@PathVariable("id") String id) {
+        long expires = Instant.now().getEpochSecond() + paySeconds;
+        if (db.update("UPDATE orders SET expires = ? WHERE id = ? AND status = 'unpaid'", expires, id) == 0) {
+            return "too late";
+        }
+        scheduleExpiry(id, expires);
+        return "extended";
     }
 
     /** The payment comes too late if the order is cancelled. */
@@ -36,5 +45,14 @@ public class Checkout {
     public String pay(@PathVariable("id") String id) {
         int changed = db.update("UPDATE orders SET status = 'paid' WHERE id = ? AND status <> 'cancelled'", id);
         return changed == 1 ? "paid" : "refund";
+    }
+
+    /** Creates the task of an order, or replaces its time and its body. */
+    @Transactional
+    public void scheduleExpiry(String id, long expires) {
+        var task = jobs.at("order/" + id + "/cancel", Instant.ofEpochSecond(expires), "order/cancel")
+            .body(Map.of("id", id, "expires", expires))
+            .replace(true);
+        jobs.scheduleInTransaction(task.build());
     }
 }

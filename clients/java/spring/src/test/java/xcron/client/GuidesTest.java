@@ -214,6 +214,23 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
+    public void anExtensionMovesTheTaskAndIsTooLateForACancelledOrder() throws Exception {
+        prepare("orders", code -> code);
+        serve(nodes.urls, "Expiry", "Checkout");
+        String order = post("/orders", "");
+        long oldTime = expiresOf(order);
+        Await.until("the next second", () -> Instant.now().getEpochSecond() + 1800 > oldTime);
+
+        assertEquals("extended", post("/orders/" + order + "/extend", ""));
+
+        assertTrue(expiresOf(order) > oldTime);
+        awaitTaskAtTheTimeOf(order);
+        runTaskOf(order);
+        assertEquals(order, orders("cancelled"));
+        assertEquals("too late", post("/orders/" + order + "/extend", ""));
+    }
+
+    @Test
     public void aCheckoutThatBreaksAfterAnyStatementLeavesNothing() throws Exception {
         prepare("orders", code -> code);
         serve(nodes.urls, "Expiry", "Checkout");
@@ -230,7 +247,7 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
-    public void anOldTaskDoesNotCancelTheOrderThatHasItsIdAfterARestore() throws Exception {
+    public void aTaskWithAnOldTimeCancelsNothingAndIsReplaced() throws Exception {
         prepare("orders", code -> code);
         serve(nodes.urls, "Expiry", "Checkout");
         String order = post("/orders", "");
@@ -239,6 +256,9 @@ public class GuidesTest extends PageFixture {
         runTaskOf(order);
 
         assertEquals(order, orders("unpaid"));
+        awaitTaskAtTheTimeOf(order);
+        runTaskOf(order);
+        assertEquals(order, orders("cancelled"));
     }
 
     @Test
@@ -302,6 +322,16 @@ public class GuidesTest extends PageFixture {
 
     private String pay(String order) throws IOException {
         return post("/orders/" + order + "/paid", "");
+    }
+
+    private long expiresOf(String order) throws SQLException {
+        return Long.parseLong(query("SELECT expires FROM orders WHERE id = '" + order + "'"));
+    }
+
+    private void awaitTaskAtTheTimeOf(String order) throws Exception {
+        Optional<Instant> expires = Optional.of(Instant.ofEpochSecond(expiresOf(order)));
+        Await.until("the new time",
+            () -> expires.equals(xcron.query(taskOf(order)).flatMap(XCronStoredTask::getNextRunTime)));
     }
 
     private void runTaskOf(String order) throws Exception {
