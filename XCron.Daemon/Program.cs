@@ -35,7 +35,8 @@ return await RunAsync(terminated.Token);
 async Task<int> RunAsync(CancellationToken stop)
 {
     var environment = ProcessEnvironment.OfThisProcess(args) with { ProgramName = ProgramName.OfThisProcess() };
-    switch (ConfigurationLoader.Load(environment))
+    using var testServer = args is [CliProgram.TestServer, ..] ? new TestServer() : null;
+    switch (ConfigurationLoader.Load(testServer?.Prepare(environment) ?? environment))
     {
         case ConfigurationOutcome.Print print:
             await Console.Out.WriteAsync(print.Text);
@@ -50,7 +51,9 @@ async Task<int> RunAsync(CancellationToken stop)
                 return Daemon.Failed;
             }
 
-            return await Daemon.RunAsync(run, stop);
+            return testServer is null
+                ? await Daemon.RunAsync(run, whenReady: null, stop)
+                : await TestServer.RunAsync(run, stop);
         case ConfigurationOutcome.Probe probe:
             return await ProbeCommand.RunAsync(probe, Console.Out);
         case ConfigurationOutcome.Recover recover:

@@ -122,9 +122,9 @@ internal static partial class Mistakes
         var command = parsed.CommandResult.Command;
         var names = command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name).ToList();
 
-        // "xcron recover" is not in the tree of commands, so it is added at the top level.
+        // These two are not in the tree of commands, so they are added at the top level.
         if (!command.Parents.Any())
-            names.Add("recover");
+            names.AddRange(["recover", "test-server"]);
         var suggestion = Suggest(message, word, names);
         return suggestion == message ? $"{message}. The commands are {string.Join(", ", names)}" : suggestion;
     }

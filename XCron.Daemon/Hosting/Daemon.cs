@@ -25,7 +25,9 @@ internal static class Daemon
 
     /// <summary>Runs the daemon. A node that has set its directory aside starts again as a new one.</summary>
     /// <param name="stop">Does what SIGTERM does.</param>
-    public static async Task<int> RunAsync(ConfigurationOutcome.Run run, CancellationToken stop)
+    /// <param name="whenReady">Gets the URL of the console when the node serves requests.</param>
+    public static async Task<int> RunAsync(
+        ConfigurationOutcome.Run run, Action<string>? whenReady, CancellationToken stop)
     {
         using var watch = new ConfigurationWatch(run);
         await using var systemd = new SystemdStatus(TimeProvider.System);
@@ -33,7 +35,7 @@ internal static class Daemon
         {
             try
             {
-                if (await LiveAsync(watch, systemd, stop) is { } exitCode)
+                if (await LiveAsync(watch, systemd, whenReady, stop) is { } exitCode)
                     return exitCode;
             }
             catch (LogDamagedException damage)
@@ -48,7 +50,8 @@ internal static class Daemon
 
     /// <summary>Returns the exit code, or null if the daemon must start again.</summary>
     /// <exception cref="LogDamagedException">The node could not start because its data is damaged.</exception>
-    private static async Task<int?> LiveAsync(ConfigurationWatch watch, SystemdStatus systemd, CancellationToken stop)
+    private static async Task<int?> LiveAsync(
+        ConfigurationWatch watch, SystemdStatus systemd, Action<string>? whenReady, CancellationToken stop)
     {
         var options = watch.Reloader.Current.Options;
         var file = watch.Reloader.Current.File.Name;
@@ -79,7 +82,8 @@ internal static class Daemon
                 TelemetryExport.Start(app.Services);
                 DaemonHost.Map(app, options, scheduler, host.Cluster);
                 exitCode = await watch.WatchWhileAsync(
-                    () => ServeAsync(app, host, options, logger), scheduler.Reload, scheduler.DropTokens, logger);
+                    () => ServeAsync(app, host, options, whenReady, logger),
+                    scheduler.Reload, scheduler.DropTokens, logger);
                 if (exitCode is not null || !host.MayLeave)
                     return exitCode;
             }
@@ -121,7 +125,7 @@ internal static class Daemon
 
     /// <summary>Returns the exit code, or null if the node has stopped in order to start again.</summary>
     private static async Task<int?> ServeAsync(
-        WebApplication app, SchedulerHost host, XCronOptions options, ILogger logger)
+        WebApplication app, SchedulerHost host, XCronOptions options, Action<string>? whenReady, ILogger logger)
     {
         var stopping = app.Lifetime.ApplicationStopping;
         using var signals = new StopSignals(app.Lifetime);
@@ -145,6 +149,7 @@ internal static class Daemon
             if (damageToThrow is null)
             {
                 logger.Ready();
+                whenReady?.Invoke(ConsoleUrlOf(options));
 
                 // This returns only if the node leaves its cluster. A stop or a failure throws.
                 await host.EndsAsync().WaitAsync(stopping);

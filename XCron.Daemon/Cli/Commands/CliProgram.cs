@@ -5,12 +5,16 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>Runs a command such as "xcron status", and turns every way in which it ends into an exit code.</summary>
 internal static class CliProgram
 {
+    /// <summary>The command that starts a node for tests. Like recover, it is not in the tree of commands.</summary>
+    public const string TestServer = "test-server";
+
     /// <summary>
-    /// Whether the arguments are a command, even a misspelt one. All others are for the server or for recover, and
+    /// Whether the arguments are a command, even a misspelt one. All others are for a server or for recover, and
     /// so is their help. This runs at every start of a server, so it does not load the parser.
     /// </summary>
     public static bool Handles(IReadOnlyList<string> arguments) =>
-        arguments is [var first, ..] && first != "recover" && arguments is not ["help", "settings" or "recover"]
+        arguments is [var first, ..] && first is not ("recover" or TestServer)
+        && arguments is not ["help", "settings" or "recover" or TestServer]
         && (!first.StartsWith('-')
             || first.Split('=')[0] is "--url" or "--ca-file" or "--key-file" or "--proxy"
                 or "--json" or "--yes" or "-y" or "--dry-run" or "--note"

@@ -21,7 +21,7 @@ internal static partial class ProgramName
 
     private static bool IsCommand(string first, string second)
     {
-        if (first is "recover" or "COMMAND" or ['-' or '[', ..])
+        if (first is "recover" or CliProgram.TestServer or "COMMAND" or ['-' or '[', ..])
             return true;
 
         // "an xcron node answers" is a sentence.

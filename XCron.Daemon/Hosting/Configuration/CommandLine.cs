@@ -1,3 +1,5 @@
+using XCron.Daemon.Cli.Commands;
+
 namespace XCron.Daemon.Hosting.Configuration;
 
 /// <summary>The parsed command line.</summary>
@@ -27,6 +29,8 @@ internal sealed record CommandLine
     {
         if (arguments is ["help", "settings"])
             return new CommandLine { Ask = CommandLineAsk.SettingsHelp };
+        if (arguments is ["help", CliProgram.TestServer])
+            return new CommandLine { Ask = CommandLineAsk.Help };
         if (arguments is ["help", RecoverAsk.Command])
             return new CommandLine { Ask = CommandLineAsk.RecoverHelp };
 

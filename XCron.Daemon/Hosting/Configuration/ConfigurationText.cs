@@ -35,6 +35,13 @@ internal static class ConfigurationText
                --version                print the version
                --help, -h               print this help
 
+             For your tests:
+
+             {program} test-server [--KEY VALUE]...
+
+               Starts a node on free ports, and prints its URL when it is ready. It reads no xcron.toml and no XCRON_
+               variables. Its data is deleted when it stops.
+
              {program} help settings   lists every KEY, such as --http_port 8000
              {program} help recover    explains how to repair the data of a node that cannot start
 
