@@ -29,6 +29,18 @@ internal sealed class TaskWarningsTests
     }
 
     [Test]
+    public async Task A_day_that_some_months_lack_is_warned_of_in_a_create_and_in_a_preview()
+    {
+        ApiAnswer[] answers =
+        [
+            await _host.PostAsync("/xcron/createTask", TaskOf("a", "0 9 31 * *")),
+            await _host.GetAsync("/xcron/previewSchedule?format=0+9+31+*+*"),
+        ];
+
+        Assert.That(answers.Select(answer => WarningsOf(answer).Single()), Has.All.Contain("0 9 L * *"));
+    }
+
+    [Test]
     public async Task The_field_is_there_only_while_the_task_has_a_warning()
     {
         ApiAnswer[] answers =

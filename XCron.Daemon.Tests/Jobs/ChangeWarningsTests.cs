@@ -107,6 +107,30 @@ internal sealed class ChangeWarningsTests
         Assert.That(WarningsOf(data), Does.Contain($"is resumed: {world.CallsOf("job").Single().RunId} for 2027"));
     }
 
+    [TestCase("0 9 25 * *", "0 9 5 * *", "has no run in 2027-01.*would have run at 2027-01-25")]
+    [TestCase("0 18 * * *", "0 6 * * *", "has no run on 2027-01-15.*would have run at 2027-01-15")]
+    [TestCase("0 9 25 * *", "0 9 20 * *", "^$")]
+    public async Task A_period_that_loses_its_run_is_named_also_without_done_within(
+        string from, string to, string warning)
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("job", from, """ "timezone": "UTC" """);
+
+        Assert.That(WarningsOf(await world.OnJobAsync("updateTask", $""" "format": "{to}" """)), Does.Match(warning));
+    }
+
+    [TestCase("0 9 20 * *", "^$")]
+    [TestCase("0 9 5 * *", "has no run in 2027-01")]
+    public async Task A_waiting_run_that_the_new_schedule_skips_does_not_count_as_done(string to, string warning)
+    {
+        using var world = new JobWorld();
+        await world.DoAsync("setQueue", """{"name": "held", "paused": true}""");
+        await world.CreateAsync("job", "1 8 15 * *", """ "timezone": "UTC", "queue": "held" """);
+        await world.RestartAsync(downSeconds: 90);
+
+        Assert.That(WarningsOf(await world.OnJobAsync("updateTask", $""" "format": "{to}" """)), Does.Match(warning));
+    }
+
     private static IEnumerable<string> Items(string file) => file.Split(',').Select(static task =>
         task.Split('<') is [var name, var earlier]
             ? Item(name, $"@after {earlier}", Once)

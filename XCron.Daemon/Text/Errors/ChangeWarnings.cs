@@ -45,6 +45,18 @@ internal static class ChangeWarnings
         "{1}字段只有 {2} 个值，容不下步长 {0}，所以只有第一个值生效。要按这个间隔执行，请写“{3}”。",
         step, field, size, interval);
 
+    public static Wording MonthsLackDay(object? day, object? format) => new(
+        "Some months have no day {0}, and the task skips that run. To run on the last day of such a month, write "
+        + "\"{1}\".",
+        "有些月份没有 {0} 日，任务会跳过这次执行。要在这些月份的最后一天执行，请写“{1}”。",
+        day, format);
+
+    public static Wording DayAndLastDay(object? day, object? format) => new(
+        "In a longer month, the task runs on day {0} and again on the last day. To run on the last day only if the "
+        + "month has no day {0}, write \"{1}\".",
+        "在较长的月份，任务会在 {0} 日执行，并在最后一天再执行一次。若只想在没有 {0} 日的月份改为最后一天执行，请写“{1}”。",
+        day, format);
+
     public static Wording SomeRefused(object? refused, object? all, object? first, object? why) => new(
         "xcron has refused {0} of {1} tasks; results has each cause. The first is tasks[{2}]: {3}",
         "{1} 个任务中有 {0} 个被拒绝，原因见 results。第一个是 tasks[{2}]：{3}",
@@ -232,8 +244,8 @@ internal static class ChangeWarnings
         task);
 
     public static Wording Gap(object? task, object? period) => new(
-        "After this change, {0} has no run {1}, and done_within will not report that.",
-        "修改后，{0} 在 {1}没有执行，也不会报告逾期。",
+        "After this change, {0} has no run {1}, and no alert will report that.",
+        "修改后，{0} 在 {1}没有执行，也不会有告警。",
         task, period);
 
     public static Wording GapAtOldTime(object? gap, object? time) =>

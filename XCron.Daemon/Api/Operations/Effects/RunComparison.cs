@@ -63,7 +63,7 @@ internal sealed class RunComparison(
         [
             isWatched ? OfRarer(before, after) : null,
             OfMoreOften(before, after),
-            .. OfCurrentPeriods(period, isWatched),
+            .. OfCurrentPeriods(period),
             OfDismissals(),
         ];
         return all.OfType<Wording>();
@@ -97,27 +97,32 @@ internal sealed class RunComparison(
     /// Judges the period that contains today. There are two if the old and the new zone disagree about it.
     /// </summary>
     /// <param name="period">Null if the task runs more often than daily.</param>
-    private IEnumerable<Wording?> OfCurrentPeriods(Period? period, bool isWatched)
+    private IEnumerable<Wording?> OfCurrentPeriods(Period? period)
     {
         if (period is null || IsOnlyNewZone())
             yield break;
 
         DateOnly[] todays = [old.Zone.DateOf(schedules.NowMs), next.Zone.DateOf(schedules.NowMs)];
         for (var first = period.FirstDayOf(todays.Min()); first <= todays.Max(); first = period.After(first))
-            yield return OfPeriod(period, first, isWatched);
+            yield return OfPeriod(period, first);
     }
 
     /// <summary>Warns if the period that begins on a day gets no run at all, or one run too many.</summary>
-    private Wording? OfPeriod(Period period, DateOnly first, bool isWatched)
+    private Wording? OfPeriod(Period period, DateOnly first)
     {
         var oldStartMs = old.Zone.StartOf(first);
         var oldEndMs = old.Zone.StartOf(period.After(first)) - 1;
         var startMs = next.Zone.StartOf(first);
         var endMs = next.Zone.StartOf(period.After(first)) - 1;
+        var usedBefore = UsedTimes(task, old, first, period);
         var used = UsedTimes(changed, next, first, period);
+
+        // A waiting run that this change skips has done nothing. Only a watched task still owes it.
+        if (!changed.IsWatched)
+            used = [.. used.Intersect(usedBefore)];
         var coming = next.CountComing(startMs, endMs);
         var runsWithChange = used.Count + coming;
-        var runsWithoutChange = UsedTimes(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
+        var runsWithoutChange = usedBefore.Count + old.CountComing(oldStartMs, oldEndMs);
 
         // All due times that the new schedule has in the period, even those that have passed.
         var usualRuns = next.Schedule.Count(startMs - 1, endMs);
@@ -125,7 +130,7 @@ internal sealed class RunComparison(
 
         // A day on which the new schedule is never due, such as a Sunday, lacks no run.
         var expectsRun = usualRuns > 0 || period != Day;
-        if (runsWithChange == 0 && isWatched && expectsRun)
+        if (runsWithChange == 0 && expectsRun)
         {
             var gap = ChangeWarnings.Gap(Name, when);
             if (runsWithoutChange > 0)

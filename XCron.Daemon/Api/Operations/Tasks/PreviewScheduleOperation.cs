@@ -118,7 +118,8 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             DaysOff = calendar?.DaysOff(afterMs, times[^1]) is [_, ..] days ? days : null,
             Warnings =
             [
-                .. new[] { ambiguity?.Warning, calendar?.Warning(times[^1]) }.OfType<Wording>(),
+                .. new[] { ambiguity?.Warning ?? LateDay.FindWarning(format), calendar?.Warning(times[^1]) }
+                    .OfType<Wording>(),
                 .. ofDayOff ?? [],
             ],
         };

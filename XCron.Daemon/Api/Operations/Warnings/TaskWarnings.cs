@@ -58,7 +58,9 @@ internal static class TaskWarnings
         if (definition.Type != TaskType.Periodic)
             return null;
         var format = Formats.Of(definition.Utf8Format);
-        return ScheduleParser.FindAmbiguity(format)?.Warning ?? LongStep.FindWarning(format);
+        return ScheduleParser.FindAmbiguity(format)?.Warning
+            ?? LongStep.FindWarning(format)
+            ?? LateDay.FindWarning(format);
     }
 
     /// <summary>
