@@ -44,8 +44,9 @@ internal sealed class CallbackSender(
         ConnectTimeout = options.ConnectTimeout,
 
         // Many servers close idle connections after 2 to 5 seconds. A callback that is sent at that moment fails, and
-        // nobody knows whether the server has read it. So this side closes them first.
-        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(1),
+        // nobody knows whether the server has read it. So this side closes them first. .NET checks idle connections
+        // only once a second, so one lives for up to a second more than this.
+        PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(250),
         PooledConnectionLifetime = TimeSpan.FromMinutes(2),
     };
 
