@@ -47,6 +47,19 @@ internal sealed class HistoryCommandTests : CommandFixture
         Assert.That(early.Output, Is.Empty);
     }
 
+    [TestCase("history")]
+    [TestCase("runs")]
+    public async Task Without_a_task_a_list_says_in_which_zone_its_dates_count(string command)
+    {
+        var berlin = Pipe with { Variables = new(Pipe.Variables) { ["TZ"] = "Europe/Berlin" } };
+
+        var byDate = await berlin.RunAsync(command, "--prefix", "pay/", "--since", "2026-12-21", "--csv");
+        var byAge = await berlin.RunAsync(command, "--prefix", "pay/", "--since", "7d", "--csv");
+
+        Assert.That(byDate.Errors, Does.Contain("zone of this machine, Europe/Berlin"));
+        Assert.That(byAge.Errors, Does.Not.Contain("zone"));
+    }
+
     [TestCase("289057701458138645", "\"=\"\"289057701458138645\"\"\"")]
     [TestCase("007", "\"=\"\"007\"\"\"")]
     [TestCase("0", "0")]

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Node.History;
+using XCron.Daemon.State;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Api.Operations.Teams;
 using XCron.Daemon.Tests.Node.History;
@@ -22,12 +23,17 @@ internal sealed class ListHistoryTests : IDisposable
     private readonly JobWorld _world;
 
     public ListHistoryTests()
+        : this(ClusterVersions.Newest)
+    {
+    }
+
+    private ListHistoryTests(ClusterVersion version)
     {
         _store = new SqliteStore(_folder.FullName);
         var (time, second) = (new WorldTime(() => _world!.Clock), TimeSpan.FromSeconds(1));
         var station = new HistoryWriter(
             _store, new(), default, static () => HistoryNode.Cluster, second, time, NullLogger.Instance);
-        _world = new JobWorld(adapt: parts => parts with { PastRuns = new(station, second, time) })
+        _world = new JobWorld(version, adapt: parts => parts with { PastRuns = new(station, second, time) })
         {
             Respond = static call => Task.FromResult<HttpStatusCode?>(
                 call.Task.Contains("bad", StringComparison.Ordinal) ? HttpStatusCode.BadGateway : HttpStatusCode.OK),
@@ -64,6 +70,45 @@ internal sealed class ListHistoryTests : IDisposable
         Assert.That(page.GetProperty("complete").GetBoolean());
         _store.Dispose();
         Assert.That(_folder.GetFiles().Select(file => File.ReadAllText(file.FullName)), Has.None.Contain("secret"));
+    }
+
+    [Test]
+    public async Task Each_failed_attempt_has_one_row_for_those_who_ask_also_around_a_retry_by_hand()
+    {
+        await _world.CreateAsync("bad", "+1s", """ "retry": {"max_attempts": 3, "min_backoff": 1} """);
+        await _world.PassAsync(10);
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.DoAsync("retryRun", $$"""{"run_id": "{{_world.Calls[0].RunId}}"}""");
+        await _world.PassAsync(2);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(
+            await RowsAsync("attempts=true", "status attempt error"),
+            Is.EqualTo(["ok 4 ", "failed 3 HTTP 502", "attempt_failed 2 HTTP 502", "attempt_failed 1 HTTP 502"]));
+        Assert.That(await RowsAsync("", "status"), Is.EqualTo(["ok", "failed"]));
+        Assert.That(await RowsAsync("status=attempt_failed", "attempt"), Is.EqualTo(["2", "1"]));
+    }
+
+    [Test]
+    public async Task An_order_that_keeps_failing_has_rows_only_for_its_first_attempts()
+    {
+        await _world.CreateAsync("bad", "+1s", """ "retry": {"max_attempts": 15, "max_backoff": 1} """);
+        await _world.PassAsync(40);
+
+        Assert.That(
+            await RowsAsync("attempts=true", "attempt"),
+            Is.EqualTo(["15", "10", "9", "8", "7", "6", "5", "4", "3", "2", "1"]));
+    }
+
+    [Test]
+    public async Task Until_the_switch_no_attempt_gets_a_row_which_the_previous_release_could_not_read()
+    {
+        using var old = new ListHistoryTests(ClusterVersion.V09);
+
+        await old._world.CreateAsync("bad", "+1s", """ "retry": {"max_attempts": 3, "min_backoff": 1} """);
+        await old._world.PassAsync(10);
+
+        Assert.That(await old.RowsAsync("attempts=true", "status attempt"), Is.EqualTo(["failed 3"]));
     }
 
     [Test]

@@ -37,7 +37,7 @@ internal sealed record PastRunResponse
     [Description("Null if the time has had no run.")]
     public required string? RunId { get; init; }
 
-    [Description("One of ok, failed, skipped, cancelled, deleted and dismissed.")]
+    [Description("One of ok, failed, skipped, cancelled, deleted, dismissed and attempt_failed.")]
     public required string Status { get; init; }
 
     [Description("The time for which the run was scheduled.")]

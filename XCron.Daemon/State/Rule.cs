@@ -296,4 +296,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>The journal has an entry when a service pauses its task with HTTP 410.</summary>
     public static Rule PausesByServicesInJournal => new(ClusterVersion.V011);
+
+    /// <summary>The history has rows for failed attempts. Earlier releases take such a row for damage.</summary>
+    public static Rule AttemptsInHistory => new(ClusterVersion.V011);
 }

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
-using System.Text;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 
@@ -14,7 +12,7 @@ internal static class HistoryCommand
         "A name or an id, also of a task that is gone, or the id of a run. Default: all", isOptional: true);
 
     private static readonly Option<string> Status =
-        Options.Status("ok", "failed", "skipped", "cancelled", "deleted", "dismissed");
+        Options.Status("ok", "failed", "skipped", "cancelled", "deleted", "dismissed", "attempt_failed");
 
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled, deleted or dismissed at this time or later");
@@ -31,15 +29,32 @@ internal static class HistoryCommand
     private static readonly Option<int?> Limit =
         Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
 
-    private static readonly Option<bool> AsCsv = Options.Switch("--csv", "Write all rows as CSV, in UTF-8");
+    private static readonly Option<bool> Attempts =
+        Options.Switch("--attempts", "Also show the failed attempts before the end of a run. CSV always has them");
 
-    private static readonly Option<bool> ForExcel =
-        Options.Switch("--excel", "Like --csv, in a form in which Excel keeps Chinese text and long ids");
-
-    private static readonly string[] CsvHeadings =
+    private static readonly (string, Func<PastRunResponse, object?>)[] CsvColumns =
     [
-        "name", "task_id", "run_id", "status", "scheduled_time", "start_time", "end_time", "attempt", "http_status",
-        "work", "error", "message", "worker", "url", "queue", "node", "missed", "until", "by", "user", "note",
+        ("name", static row => row.Name),
+        ("task_id", static row => row.TaskId),
+        ("run_id", static row => row.RunId),
+        ("status", static row => row.Status),
+        ("scheduled_time", static row => row.ScheduledTime),
+        ("start_time", static row => row.StartTime),
+        ("end_time", static row => row.EndTime),
+        ("attempt", static row => row.Attempt),
+        ("http_status", static row => row.HttpStatus),
+        ("work", static row => row.Work),
+        ("error", static row => row.Error),
+        ("message", static row => row.Message),
+        ("worker", static row => row.Worker),
+        ("url", static row => row.Url),
+        ("queue", static row => row.Queue),
+        ("node", static row => row.Node),
+        ("missed", static row => row.Missed == 0 ? null : row.Missed),
+        ("until", static row => row.MissedUntil ?? row.DismissedUntil),
+        ("by", static row => row.By),
+        ("user", static row => row.User),
+        ("note", static row => row.Note),
     ];
 
     public static readonly CliCommand Command = new("history", "List past runs, deletes and dismissals", RunAsync)
@@ -48,7 +63,7 @@ internal static class HistoryCommand
         [
             Task, TaskFilters.NamePart, Status, Since, Until, EndedSince, EndedUntil, TaskFilters.Prefix,
             TaskFilters.Type, TaskFilters.Match, TaskFilters.Family, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit,
-            AsCsv, ForExcel, OutputFile.Option,
+            Attempts, CsvExport.AsCsv, CsvExport.ForExcel, OutputFile.Option,
         ],
         Remarks = "The nodes keep these rows for 30 days by default, also after their task is gone.",
         Examples =
@@ -101,9 +116,7 @@ internal static class HistoryCommand
         var since = dates.GetTime(Since);
         var until = dates.GetEnd(Until);
         var endedSince = dates.GetTime(EndedSince);
-        var isCsv = cli.Get(AsCsv) || cli.Get(ForExcel);
-        if (isCsv && cli.IsJson)
-            throw CommandException.Usage("--csv and --json are both given; use only one of them");
+        var isCsv = CsvExport.IsAsked(cli);
         var isTable = !cli.IsJson && !isCsv;
         var isForPeople = cli.Terminal.Width is not null && isTable;
         var limit = cli.Get(Limit) ?? (isForPeople ? TerminalRows : int.MaxValue);
@@ -113,6 +126,7 @@ internal static class HistoryCommand
                 (key, text),
                 ("q", cli.Get(TaskFilters.NamePart)),
                 ("status", cli.Get(Status)),
+                ("attempts", isCsv || cli.Get(Attempts) ? "true" : null),
                 ("since", since.ToApi()),
                 ("until", until.ToApi()),
                 ("ended_since", endedSince.ToApi()),
@@ -135,7 +149,7 @@ internal static class HistoryCommand
         var showsTask = text is null || text != cli.Get(Task);
         if (isTable)
             dates.ShowInZone();
-        await (isCsv ? WriteCsvAsync(cli, rows) : WriteTableAsync(cli, rows, showsTask));
+        await (isCsv ? CsvExport.WriteAsync(cli, rows, CsvColumns) : WriteTableAsync(cli, rows, showsTask));
         if (rows.HasMore && cli.Get(Limit) is null)
             cli.Terminal.Note(Styled.Dim($"These are the latest {limit}. Use --limit for more."));
         foreach (var warning in rows.Warnings)
@@ -197,36 +211,5 @@ internal static class HistoryCommand
             cli.Terminal.Note(
                 "The history has nothing that matches." + (showsTask ? "" : " --search finds any part of a name."));
         }
-    }
-
-    /// <summary>Nothing is written before the first page has come, so that an error leaves the output empty.</summary>
-    private static async Task WriteCsvAsync(Invocation cli, Listing<PastRunResponse> rows)
-    {
-        const int MaxCharacters = 32 * 1024;
-        var lines = new StringBuilder(cli.Get(ForExcel) ? "\uFEFF" : "").Append(Csv.LineOf(CsvHeadings));
-        await foreach (var (row, _) in rows.ReadAsync())
-        {
-            lines.Append(Csv.LineOf(
-            [
-                row.Name, row.TaskId, row.RunId, row.Status, Time(row.ScheduledTime), Time(row.StartTime),
-                Time(row.EndTime), Number(row.Attempt), Number(row.HttpStatus), row.Work, row.Error, row.Message,
-                row.Worker, row.Url, row.Queue, row.Node, Number(row.Missed == 0 ? null : row.Missed),
-                Time(row.MissedUntil ?? row.DismissedUntil), row.By, row.User, row.Note,
-            ], cli.Get(ForExcel)));
-            if (lines.Length >= MaxCharacters)
-                Flush();
-        }
-
-        Flush();
-
-        void Flush()
-        {
-            cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(lines.ToString()));
-            lines.Clear();
-        }
-
-        string? Time(Moment? moment) => moment is { } time ? cli.Times.WithOffset(time) : null;
-
-        static string? Number(long? number) => number?.ToString(CultureInfo.InvariantCulture);
     }
 }

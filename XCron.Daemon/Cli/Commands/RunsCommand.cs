@@ -24,12 +24,38 @@ internal static class RunsCommand
     private static readonly Option<int?> Limit =
         Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
 
+    private static readonly (string, Func<TaskRunResponse, object?>)[] CsvColumns =
+    [
+        ("name", static run => run.Name),
+        ("task_id", static run => run.TaskId),
+        ("run_id", static run => run.RunId),
+        ("status", static run => run.Status),
+        ("scheduled_time", static run => run.ScheduledTime),
+        ("start_time", static run => run.StartTime),
+        ("end_time", static run => run.EndTime),
+        ("attempt", static run => run.Attempt),
+        ("http_status", static run => run.HttpStatus),
+        ("work", static run => run.Work),
+        ("error", static run => run.Error),
+        ("message", static run => run.Message),
+        ("worker", static run => run.Worker),
+
+        // The history has no query either, because it can have a secret.
+        ("url", static run => run.Url.Split('?')[0]),
+        ("queue", static run => run.Queue),
+        ("node", static run => run.Node),
+        ("missed", static run => run.Missed == 0 ? null : run.Missed),
+        ("until", static run => run.MissedUntil),
+        ("dismissed", static run => run.Dismissed ? "true" : null),
+    ];
+
     public static readonly CliCommand Command = new("runs", "List the latest runs, of one task or of all", RunAsync)
     {
         Takes =
         [
             Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Match, TaskFilters.Family,
-            TaskFilters.Queue, TaskFilters.UrlPrefix, TaskFilters.NamePart, Limit,
+            TaskFilters.Queue, TaskFilters.UrlPrefix, TaskFilters.NamePart, Limit, CsvExport.AsCsv, CsvExport.ForExcel,
+            OutputFile.Option,
         ],
         Remarks = "A run is unresolved until it has succeeded or was dismissed; that status needs a task. The ids of "
             + "runs are shown if there is room, and always in a pipe.",
@@ -40,6 +66,7 @@ internal static class RunsCommand
             "xcron runs --type periodic --status failed --since 3d",
             "xcron runs --status outstanding --prefix pay/",
             "xcron runs pay/settle --since 2026-12-24 --until 2026-12-25",
+            "xcron runs pay/settle --since 2026-01-01 --csv --output settle.csv",
         ],
     };
 
@@ -91,7 +118,8 @@ internal static class RunsCommand
         var task = cli.Get(Task) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
 
         // The list of due runs never ends without --until, so it gets a limit even in a pipe.
-        var isForPeople = cli.Terminal.Width is not null && !cli.IsJson;
+        var isCsv = CsvExport.IsAsked(cli);
+        var isForPeople = cli.Terminal.Width is not null && !cli.IsJson && !isCsv;
         var limit = cli.Get(Limit)
             ?? (isForPeople || (cli.Get(Status) == "due" && until is null) ? TerminalRows : int.MaxValue);
         var runs = cli.Api.ListRuns(
@@ -115,8 +143,23 @@ internal static class RunsCommand
             return ExitCode.Ok;
         }
 
-        dates.ShowInZone();
+        if (!isCsv)
+            dates.ShowInZone();
+        await (isCsv ? CsvExport.WriteAsync(cli, runs, CsvColumns) : WriteTableAsync(cli, runs, task, isForPeople));
+        if (runs.HasMore && cli.Get(Limit) is null)
+            cli.Terminal.Note(Styled.Dim($"These are the first {limit}. Use --limit for more."));
+        if (!runs.HasMore && !runs.IsComplete)
+        {
+            cli.Terminal.Warn(
+                "xcron has forgotten older runs. A run that is not listed may have taken place: see xcron history.");
+        }
 
+        return ExitCode.Ok;
+    }
+
+    private static async Task WriteTableAsync(
+        Invocation cli, Listing<TaskRunResponse> runs, TaskResponse? task, bool isForPeople)
+    {
         // While the table is filled, note the runs of periodic tasks (type 1) that may be blocked or block others, and
         // the first run that has a log. Both get a note below the table.
         var maybeBlocked = new List<TaskRunResponse>();
@@ -137,14 +180,5 @@ internal static class RunsCommand
             cli.Terminal.Note(Styled.Dim($"For the log of a run: xcron get {runIdWithLog}"));
         if (table.IsEmpty)
             cli.Terminal.Note("No run matches.");
-        if (runs.HasMore && cli.Get(Limit) is null)
-            cli.Terminal.Note(Styled.Dim($"These are the first {limit}. Use --limit for more."));
-        if (!runs.HasMore && !runs.IsComplete)
-        {
-            cli.Terminal.Warn(
-                "xcron has forgotten older runs. A run that is not listed may have taken place: see xcron history.");
-        }
-
-        return ExitCode.Ok;
     }
 }

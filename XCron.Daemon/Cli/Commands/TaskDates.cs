@@ -20,18 +20,27 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
     /// <param name="options">The options that can have a date.</param>
     public static async Task<TaskDates> OfAsync(Invocation cli, TaskResponse? task, params Option<string>[] options)
     {
-        if (task is null)
-            return new(cli, null, null);
-
-        var first = await FindFirstAsync(cli.Api, task);
-        if (!first.IsPeriodic || first.Text("timezone") is not { } name)
-            return new(cli, null, null);
+        var first = task is null ? null : await FindFirstAsync(cli.Api, task);
+        if (first is not { IsPeriodic: true } || first.Text("timezone") is not { } name)
+            return OfThisMachine(cli, options);
 
         var hasDate = Array.Exists(options, option => IsDate(cli, option));
         if (ZoneCatalog.TryFind(name, out var zone))
             return new(cli, first, zone, hasDate);
         if (hasDate)
             throw CommandException.Usage($"this machine does not know the zone {name}; give a time with its offset");
+        return new(cli, null, null);
+    }
+
+    /// <summary>For a command without one task's zone. If an option has a date, a note names the zone.</summary>
+    public static TaskDates OfThisMachine(Invocation cli, params Option<string>[] options)
+    {
+        if (Array.Exists(options, option => IsDate(cli, option)) && cli.Times.Problem is null)
+        {
+            cli.Terminal.Note(
+                $"Dates are days in the zone of this machine, {cli.Times.ZoneName}. The variable TZ chooses another.");
+        }
+
         return new(cli, null, null);
     }
 

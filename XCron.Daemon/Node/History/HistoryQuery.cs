@@ -38,6 +38,8 @@ internal sealed record HistoryQuery : RunSelector
 
     public HistoryStatus Status { get; init; }
 
+    public bool LeavesOutAttempts { get; init; }
+
     /// <summary>The prefix of names to which the key of the caller is limited.</summary>
     public string Team { get; init; } = "";
 
@@ -63,6 +65,7 @@ internal sealed record HistoryQuery : RunSelector
         Position.Of(row) is var position && After < position && position <= Until
         && ((TaskId, Name) is (0, "") || row.TaskId == TaskId || (Name.Length > 0 && row.Name == Name))
         && (Run == 0 || row.Run == Run) && (Status == HistoryStatus.Unspecified || row.Status == Status)
+        && !(LeavesOutAttempts && row.Status == HistoryStatus.AttemptFailed)
         && row.Name.StartsWith(Team, StringComparison.Ordinal)
         && MatchesTask((TaskType)row.Type, row.Name, row.Url, QueueOf(row), TitleOf?.Invoke(row.TaskId))
         && Covers(TimeOf(row.ScheduledMs, row.EndedMs), TimeOf(Math.Max(row.ScheduledMs, row.UntilMs), row.EndedMs))

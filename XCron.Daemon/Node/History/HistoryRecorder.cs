@@ -22,6 +22,14 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
 
     public const int MaxWaitingBytes = 12 * 1024 * 1024;
 
+    /// <summary>
+    /// How many attempts of a run can get a row. An order is retried hundreds of times in a day, so a few thousand bad
+    /// ones would push all other rows out.
+    /// </summary>
+    public const int MaxOneTimeAttempts = 10;
+
+    public const int MaxPeriodicAttempts = 100;
+
     private const int MaxWaitingPieces = 1024;
     private const int MaxAskedRuns = 2000;
 
@@ -180,6 +188,12 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         // If a person's command ends the run at once, that person comes first.
         var namesAsker = wasAsked && (!asked.Cancels || status == HistoryStatus.Cancelled);
         Add(before, run, status, _author ?? (namesAsker ? asked.Who : null));
+    }
+
+    public void RecordFailedAttempt(TaskRecord task, FinishedRun attempt)
+    {
+        if (attempt.Attempt <= (task.Definition.Type == TaskType.Periodic ? MaxPeriodicAttempts : MaxOneTimeAttempts))
+            Add(task, attempt, HistoryStatus.AttemptFailed, author: null);
     }
 
     public void RunDropped(TaskRecord task, OpenRun run) => AddAbandoned(task, run, HistoryStatus.Cancelled);

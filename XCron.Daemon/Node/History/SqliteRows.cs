@@ -25,7 +25,7 @@ internal static class SqliteRows
         CREATE VIEW history AS SELECT
             name, task_id, task_id || '-' || run AS run_id,
             CASE status WHEN 1 THEN 'ok' WHEN 2 THEN 'failed' WHEN 3 THEN 'skipped' WHEN 4 THEN 'cancelled'
-                WHEN 5 THEN 'deleted' WHEN 6 THEN 'dismissed' END AS status,
+                WHEN 5 THEN 'deleted' WHEN 6 THEN 'dismissed' WHEN 7 THEN 'attempt_failed' END AS status,
             strftime('%Y-%m-%d %H:%M:%f', scheduled_ms / 1000.0, 'unixepoch') AS scheduled_time,
             strftime('%Y-%m-%d %H:%M:%f', started_ms / 1000.0, 'unixepoch') AS start_time,
             strftime('%Y-%m-%d %H:%M:%f', ended_ms / 1000.0, 'unixepoch') AS end_time,
@@ -130,6 +130,8 @@ internal static class SqliteRows
         if (query.Status != HistoryStatus.Unspecified)
             yield return (isByStatus ? "status = ? AND status > 1" : "+status = ?", [(long)query.Status]);
 
+        if (query.LeavesOutAttempts)
+            yield return ("+status <> ?", [(long)HistoryStatus.AttemptFailed]);
         if (query.Run != 0)
             yield return ("run = ?", [query.Run]);
 

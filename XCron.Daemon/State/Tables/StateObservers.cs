@@ -84,6 +84,13 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>
+    /// The same for the history: once for each attempt, and only with <see cref="Rule.AttemptsInHistory"/>.
+    /// </summary>
+    void RecordFailedAttempt(TaskRecord task, FinishedRun attempt)
+    {
+    }
+
     /// <summary>A task has changed, and has open runs afterwards. Called before TaskChanged.</summary>
     void OpenRunsChanged(TaskRecord before, TaskRecord after)
     {
@@ -231,6 +238,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.AttemptFailed(task, attempt);
+    }
+
+    public void RecordFailedAttempt(TaskRecord task, FinishedRun attempt)
+    {
+        foreach (var observer in _observers)
+            observer.RecordFailedAttempt(task, attempt);
     }
 
     public void OpenRunsChanged(TaskRecord before, TaskRecord after)

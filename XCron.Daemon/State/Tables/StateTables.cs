@@ -437,8 +437,14 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         foreach (var run in after.Runs)
         {
-            if (run.LastAttempt is { } attempt && attempt != before.Runs.Find(run.Sequence)?.LastAttempt)
-                observers.AttemptFailed(after.Id, attempt);
+            var former = before.Runs.Find(run.Sequence);
+            if (run.LastAttempt is not { } attempt || attempt == former?.LastAttempt)
+                continue;
+            observers.AttemptFailed(after.Id, attempt);
+
+            // A run that a person has opened again brings its last attempt along, and the history has that one.
+            if (former is not null && run.HasFailedSince(former) && Version.Has(Rule.AttemptsInHistory))
+                observers.RecordFailedAttempt(after, attempt);
         }
     }
 

@@ -24,11 +24,14 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     : IQueryOperation<ListHistoryOperation.Request, HistoryResponse>
 {
     private const string Status = "status";
+    private const string Attempts = "attempts";
+    private const string AttemptFailed = "attempt_failed";
     private const string Cursor = "cursor";
     private const string EndedUntil = "ended_until";
 
     /// <summary>In the order of <see cref="HistoryStatus"/>.</summary>
-    private static readonly string[] Statuses = ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed"];
+    private static readonly string[] Statuses =
+        ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed", AttemptFailed];
 
     private static readonly ApiError Busy = new(
         ApiCode.Overloaded,
@@ -43,6 +46,11 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             {
                 Choices = [.. Statuses, "succeeded"],
                 Doc = "succeeded means ok.",
+            },
+            new(Attempts, FieldType.Boolean, FieldRefusals.DefaultLast("true", "false"))
+            {
+                Choices = ["true", "false"],
+                Doc = "Adds a row with the status attempt_failed for each failed attempt after which the run went on.",
             },
             new("url_prefix", FieldType.Text, FieldRefusals.UrlWithoutQuery),
             Field.OfTime(
@@ -78,6 +86,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         var status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status];
         if (status is not null && !Statuses.Contains(status))
             return query.Refuse(Status, status);
+        if (query[Attempts] is not (null or "true" or "false"))
+            return query.Refuse(Attempts, query[Attempts]!);
         var until = Position.Last;
         if (query[Cursor] is { } cursor)
         {
@@ -101,6 +111,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
 
             // The values of HistoryStatus begin at 1, so no status gives 0, which matches any row.
             Status = (HistoryStatus)(Array.IndexOf(Statuses, status) + 1),
+            LeavesOutAttempts = status is null && query[Attempts] != "true",
             Team = state.Guard?.Prefix.Text ?? "",
 
             // A task without a name has its URL as its family. Rows keep no query, so the filter must drop it too.
