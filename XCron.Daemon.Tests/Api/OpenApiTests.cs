@@ -83,7 +83,7 @@ internal sealed class OpenApiTests
         (
             "apply",
             "post",
-            "set! tasks queues calendars prune adopt dry_run plan note "
+            "set! env tasks queues calendars prune adopt dry_run plan note "
                 + Within("tasks", Task.Replace(" name ", " name! "))
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
@@ -128,7 +128,7 @@ internal sealed class OpenApiTests
         ("deleteQueue", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listHistory", "get",
             "task_id name status url_prefix since until ended_since name_prefix queue type family run_id limit cursor "
-            + "match consistency q ended_until",
+            + "match consistency q ended_until attempts",
             [1020, 1050, 1051]),
         ("listChanges", "get", "task_id name name_prefix by since until limit cursor consistency", [1050]),
         ("listQueues", "get", "consistency", [1050]),

@@ -32,6 +32,12 @@ internal sealed class ApplyRequest
                 TakesNumber = true,
             },
             static (request, name) => request.Set = name)
+        .Text(
+            new("env", FieldType.Text, FieldRefusals.AString)
+            {
+                Doc = "The installation that the request is for. A node with another setting env refuses it.",
+            },
+            static (request, env) => request.Env = env)
         .Add(
             new("tasks", FieldType.Array, FieldRefusals.PeriodicTasks(MaxTasks))
             {
@@ -63,6 +69,9 @@ internal sealed class ApplyRequest
     public static FieldTable Fields => Reader.Fields;
 
     public string Set { get; private set; } = "";
+
+    /// <summary>Null if the request is for any installation.</summary>
+    public string? Env { get; private set; }
 
     public List<ReadOnlyMemory<byte>> Tasks { get; } = [];
 

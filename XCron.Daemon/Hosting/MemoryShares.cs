@@ -16,7 +16,10 @@ internal static class MemoryShares
     /// </summary>
     private const long DueRunBytes = 500;
 
-    /// <summary>The limit of the container, DOTNET_GCHeapHardLimit, or the memory of the machine.</summary>
+    /// <summary>
+    /// The most that the heap may have: three quarters of a container's limit, DOTNET_GCHeapHardLimit, or the memory of
+    /// the machine.
+    /// </summary>
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>Two fifths, or less if two copies would not leave 56 MiB for all the rest.</summary>

@@ -123,6 +123,7 @@ internal static class PartOptions
         Slots = options.Slots,
         RefuseTarget = new CallbackRules(options.Get(Settings.Allow), options.Get(Settings.Deny)).Refusal,
         DefaultTimezone = options.DefaultTimezone.Timezone,
+        Env = options.Get(Settings.Env),
         Version = DaemonVersion.Number,
         CompletedRetention = options.Get(Settings.CompletedRetention),
         FailedRetention = options.Get(Settings.FailedRetention),

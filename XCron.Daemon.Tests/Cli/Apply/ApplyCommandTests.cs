@@ -31,6 +31,22 @@ internal sealed class ApplyCommandTests : SharedNode
     }
 
     [Test]
+    public async Task The_file_of_the_guide_is_refused_by_a_cluster_with_another_env(
+        [Values("--yes", "--dry-run")] string option)
+    {
+        var shell = Shell with { Variables = new(Shell.Variables) { ["PAY_URL"] = Url, ["PAY_TOKEN"] = "secret" } };
+        var file = DocumentedCodeTests.Blocks("docs/guides/apply.md", "toml").First();
+
+        var other = await shell.RunAsync("apply", Save("other.toml", file.Replace("product", "staging")), option);
+        var own = await SucceedAsync(shell, "apply", Save("own.toml", file), "--dry-run");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(other.Exit, Is.EqualTo(ExitCode.Usage));
+        Assert.That(other.Errors, Does.Contain("toml:2: env is \"staging\", but this node has env = \"product\""));
+        Assert.That(own.Output, Does.Contain("3 to create"));
+    }
+
+    [Test]
     public async Task Advice_for_a_guessed_field_is_in_the_syntax_of_the_file()
     {
         var toml = await Shell.RunAsync("apply", Save("guess.toml", $"""

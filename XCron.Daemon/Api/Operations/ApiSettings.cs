@@ -25,6 +25,9 @@ internal sealed record ApiSettings
     /// <summary>For callers who look for metrics or health checks on the port of the API.</summary>
     public int MonitorPort { get; init; }
 
+    /// <summary>The setting env, which tells this installation from others.</summary>
+    public string Env { get; init; } = "";
+
     /// <summary>The product's version, as shown by stats.</summary>
     public required string Version { get; init; }
 

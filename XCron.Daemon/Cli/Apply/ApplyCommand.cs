@@ -28,7 +28,7 @@ internal static class ApplyCommand
             Takes = [FileName, Check, Prune, Adopt],
             Remarks = "It shows the changes and asks. Then it makes all of them, or none. The file names its set, and "
                 + "has [[tasks]], [[queues]] and [[calendars]] with the fields of the API. ${NAME} in a string is a "
-                + "variable of the environment.",
+                + "variable of the environment. If the file has an env, only a cluster with that env accepts it.",
             Examples =
             [
                 "xcron list --toml --output tasks.toml    # start from the tasks that exist",

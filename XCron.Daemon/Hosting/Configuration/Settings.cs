@@ -29,7 +29,8 @@ internal static class Settings
         ["169.254.0.0/16", "fe80::/10", "100.100.100.200/32", "fd00:ec2::254/128", "fd20:ce::254/128"];
 
     public static readonly TypedKey<string> Env = Add("env", "product", ValueKinds.Text(0, 64),
-        "A label that distinguishes this installation from others in logs and metrics.");
+        "A label that distinguishes this installation from others in logs, metrics and alerts. A tasks file that names "
+        + "another env is refused.");
 
     public static readonly TypedKey<int> HttpPort = Add("http_port", 8000, Port(),
         "The port of the API and the console.");
@@ -78,7 +79,7 @@ internal static class Settings
         "max_task_memory_bytes", 0, ValueKinds.WholeNumber(0, 1024 * 1024 * MiB),
         "How much memory all tasks may use. When it is used up, creates fail with error 1051. Every node holds all "
         + "tasks, so the lowest limit in the cluster applies. 0: up to two fifths of the memory that the process may "
-        + "use.");
+        + "use. In a container, .NET may use three quarters of the limit, so tasks get 30% of that limit.");
 
     public static readonly TypedKey<TimeSpan> OwnerTimeout = Add(
         "owner_timeout", TimeSpan.FromSeconds(2), ValueKinds.Seconds(0.2m, 60),

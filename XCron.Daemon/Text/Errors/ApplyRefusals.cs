@@ -18,6 +18,11 @@ internal static class ApplyRefusals
         + "plan",
         "生成此计划之后，集群或请求已有变化。没有做任何修改，请查看新的计划");
 
+    public static Wording OtherEnv(object? asked, object? own) => new(
+        "«env» is \"{0}\", but this node has env = \"{1}\"; nothing was changed, so check the address of the cluster",
+        "«env» 是“{0}”，但此节点的 env 是“{1}”。没有做任何修改，请检查集群的地址",
+        asked, own);
+
     public static Wording NoObject(object? item) =>
         new("the item is {0}; must be an object", "该项是 {0}，应为对象", item);
 

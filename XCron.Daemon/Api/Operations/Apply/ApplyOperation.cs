@@ -7,6 +7,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
@@ -29,6 +30,8 @@ internal sealed class ApplyOperation(
     /// The limit for the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
     /// </summary>
     private const int MaxBytes = ApiLimits.MaxApplyBytes;
+
+    private const int MaxShownCharacters = 100;
 
     private static readonly ApiError TooLarge = new(ApiCode.TooLarge, ApplyRefusals.TooLarge(MaxBytes));
 
@@ -59,6 +62,8 @@ internal sealed class ApplyOperation(
             return notAllowed;
         if (state.Guard?.RefuseName("set", request.Set) is { } error)
             return error;
+        if (request.Env is { } env && env != settings.Env)
+            return ApiError.BadRequest(ApplyRefusals.OtherEnv(Shown.Cut(env, MaxShownCharacters), settings.Env));
 
         var start = state.Time.GetTimestamp();
         var leadMs = 0L;
