@@ -44,7 +44,8 @@ internal static class RecordCommand
     }
 
     public static async Task<JsonElement> HistoryOfAsync(DaemonProcess daemon) =>
-        (await daemon.GetAsync("/xcron/listHistory?limit=1000")).GetProperty("data").GetProperty("runs");
+        (await daemon.GetAsync("/xcron/listHistory?attempts=true&limit=1000"))
+            .GetProperty("data").GetProperty("runs");
 
     /// <summary>Tasks that stay as they are however much later they are read: in a snapshot, and in the log after it.
     /// </summary>
