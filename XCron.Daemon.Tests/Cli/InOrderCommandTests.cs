@@ -86,6 +86,25 @@ internal sealed class InOrderCommandTests : CommandFixture
     }
 
     [Test]
+    public async Task A_failed_night_is_not_shown_as_its_own_result()
+    {
+        Receiver.Answer = static _ => HttpStatusCode.InternalServerError;
+        await PostAsync(
+            "createTask",
+            $$"""
+            {"name": "lost/night", "format": "@every 1s", "max_runs": 1, "done_within": 3600, "in_order": true,
+            "retry": {"max_attempts": 1}, "callback": {"url": "{{Receiver.Url}}/lost/night"} }
+            """);
+        await Eventually.HoldsAsync(
+            async () => (await Pipe.RunAsync("runs", "lost/night")).Output.Contains("HTTP 500"), static () => "no run");
+
+        var status = await Pipe.RunAsync("status");
+        await Pipe.RunAsync("delete", "lost/night", "--yes");
+
+        Assert.That(status.Lines, Has.One.Contains("lost/night failed"), status.Output);
+    }
+
+    [Test]
     public async Task A_missing_need_is_a_problem_that_no_retry_mends()
     {
         await ImportAsync("lone/month", "0 3 4 1 *", "04T03", """ "needs": ["lone/gone"], """);

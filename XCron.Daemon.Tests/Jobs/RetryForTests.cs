@@ -156,6 +156,27 @@ internal sealed class RetryForTests : IDisposable
         Assert.That(states, Is.EqualTo(["backing_off", "catching_up", "healthy"]));
     }
 
+    [Test]
+    public async Task A_service_that_has_just_gone_down_is_not_said_to_work()
+    {
+        for (var order = 0; order < 200; order++)
+        {
+            await _world.DoAsync("createTask", $$"""
+                {"name": "order/{{order}}/cancel", "format": "+{{(order < 5 ? 1 : 26)}}s",
+                 "callback": {"url": "http://shop.test/cancel"} }
+                """);
+        }
+
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.PassAsync(25);
+        _world.Respond = JobWorld.Always(HttpStatusCode.BadGateway);
+        await _world.PassAsync(12);
+
+        var status = await _world.GetAsync("status");
+        var notice = status.GetProperty("notices").EnumerateArray().Single(one => Text(one, "kind") == "runs_retrying");
+        Assert.That(Text(notice, "message"), Does.Contain("Check that service").And.Not.Contain("Most"));
+    }
+
     [TestCase("http://shop.test/new", 0)]
     [TestCase($"http://shop.test/{Name}", 2)]
     public async Task An_endpoint_counts_only_the_failures_that_were_sent_to_it(string url, int failed)

@@ -54,7 +54,11 @@ internal static class StatusCommand
             : Styled.Red($"{Words.Count(causes.Length, "problem")}:"));
         var shownCauses = CountShown([.. causes.Select(index => problems[index])]);
         var isCut = terminal.Width is not null && causes.Length > shownCauses;
-        var shown = problems.Take(isCut ? causes[shownCauses] : problems.Count);
+
+        // A failed run in order causes the failure of its task. Both have the same title, so one line is enough.
+        var titles = causes.Select(index => Explanations.TitleOf(problems[index])).ToHashSet();
+        var shown = problems.Take(isCut ? causes[shownCauses] : problems.Count)
+            .Where(problem => problem.CausedBy is null || !titles.Contains(Explanations.TitleOf(problem)));
         var isBrief = terminal.Width is not null && causes.Length > MaxShownInFull;
         terminal.Pairs([.. shown.SelectMany(problem => LinesOf(cli, problem, Styled.Red("!"), isBrief))]);
         if (isCut)

@@ -16,6 +16,9 @@ internal readonly record struct ServiceHealth
     /// hide a service that fails nine calls of ten.
     /// </summary>
     public bool KeepsFailing { get; init; }
+
+    /// <inheritdoc cref="RecentAttempts.IsInTrouble"/>
+    public bool IsInTrouble { get; init; }
 }
 
 /// <summary>
@@ -109,6 +112,7 @@ internal sealed class RecentAttempts
         return new()
         {
             Attempts = attempts, Works = works, KeepsFailing = latest.Fails && failingQuarters >= FailingQuarters,
+            IsInTrouble = IsInTrouble,
         };
     }
 

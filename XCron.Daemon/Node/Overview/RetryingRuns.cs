@@ -49,7 +49,8 @@ internal sealed class RetryingRuns(
             Last = run.LastAttempt,
             IsLastAtFormerUrl = run.IsUrlChanged || run.LastAttempt?.Attempt <= notes.AttemptsAtFormerUrl,
             RetryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue,
-            Traits = service.Works ? UndoneTraits.None : UndoneTraits.ServiceMayBeDown,
+            Traits = (service.Works ? UndoneTraits.None : UndoneTraits.ServiceMayBeDown)
+                | (service.IsInTrouble ? UndoneTraits.ServiceFailsNow : UndoneTraits.None),
         };
     }
 

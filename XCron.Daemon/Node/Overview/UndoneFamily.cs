@@ -70,6 +70,9 @@ internal enum UndoneTraits
 
     /// <summary>There is no evidence that the service of the retrying run works.</summary>
     ServiceMayBeDown = 128,
+
+    /// <summary>Several tasks have failed at the service of the retrying run since its last success.</summary>
+    ServiceFailsNow = 256,
 }
 
 /// <summary>

@@ -65,7 +65,11 @@ internal static class RetryingFinder
     private static Finding Of(UndoneFamily family, long nowMs)
     {
         var found = FamilyFinder.Of(TaskProblems.RunsRetrying, family);
-        var works = !family.Traits.HasFlag(UndoneTraits.ServiceMayBeDown);
+
+        // In the first minute of an outage, the successes from before it still count as evidence. They keep the runs
+        // from being a problem, but the notice must not say that the service works.
+        var hasJustGoneDown = !family.IsProblem && family.Traits.HasFlag(UndoneTraits.ServiceFailsNow);
+        var works = !family.Traits.HasFlag(UndoneTraits.ServiceMayBeDown) && !hasJustGoneDown;
         return found with
         {
             Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
