@@ -93,6 +93,22 @@ internal sealed class MustReportTests : IDisposable
         Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 
+    [TestCase(false, 2)]
+    [TestCase(true, 3)]
+    public async Task After_a_lost_request_and_a_2xx_only_a_worker_that_has_reported_earns_a_retry(
+        bool hasReported, int calls)
+    {
+        _world.Respond = _ => Task.FromResult<HttpStatusCode?>(_world.Calls.Count == 1 ? null : HttpStatusCode.OK);
+        await _world.CreateAsync("job", "+1s", Job);
+        await _world.PassAsync(10);
+        if (hasReported)
+            await _world.StopsAsync(_world.Calls[0], "running");
+
+        await _world.PassAsync(80);
+
+        Assert.That((_world.Calls.Count, await _world.StatusesAsync("job")), Is.EqualTo((calls, "failed")));
+    }
+
     [TestCase("ok_status", "[302]")]
     [TestCase("expect", "\"OK\"")]
     public async Task An_option_that_judges_the_response_is_refused(string field, string value)

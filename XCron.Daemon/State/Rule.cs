@@ -297,6 +297,9 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>The journal has an entry when a service pauses its task with HTTP 410.</summary>
     public static Rule PausesByServicesInJournal => new(ClusterVersion.V011);
 
+    /// <summary>A long job whose attempt has got a 2xx without a report gets no retry when it expires.</summary>
+    public static Rule UnreportedJobsEnd => new(ClusterVersion.V011);
+
     /// <summary>The history has rows for failed attempts. Earlier releases take such a row for damage.</summary>
     public static Rule AttemptsInHistory => new(ClusterVersion.V011);
 }

@@ -73,7 +73,8 @@ internal static class JobRules
         var error = isSilent
             ? RunErrors.JobSilent.With($"{since:s}Z", job.HeartbeatMs / 1000.0)
             : RunErrors.JobTimeout.With(job.TimeoutMs / 1000.0);
-        var mayRetry = RunEnding.MayRetry(record, run, version, hasFallback);
+        var mayRetry = RunEnding.MayRetry(record, run, version, hasFallback)
+            && !(IsOnlyAnswered(run) && version.Has(Rule.UnreportedJobsEnd));
         return Fail(record, run, error, Work.InDoubt, mayRetry, nowMs, expireAtMs);
     }
 
@@ -100,6 +101,13 @@ internal static class JobRules
             ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))
             : RunEnding.End(record, failure, expireAtMs);
     }
+
+    /// <summary>
+    /// Whether the current attempt has got a 2xx, and no worker has reported. The service may have done the work within
+    /// the request. Such a run is still open only because an earlier attempt may have started a worker.
+    /// </summary>
+    private static bool IsOnlyAnswered(OpenRun run) =>
+        !run.IsConfirmedByWorker && run.LastAttempt is { HttpStatus: >= 200 and < 300 };
 
     /// <summary>The time of the next attempt, or 0 if there is none.</summary>
     private static long PlanRetry(TaskRecord record, OpenRun run, Work work, long nowMs)
