@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Tests.Cli;
+using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
@@ -25,7 +26,7 @@ internal sealed class BackupRecipeTests : DaemonFixture
         _old = await Daemons.StartOneAsync();
         await _old.PostAsync("/xcron/setCalendar", """{"name":"cn"}""");
         await _old.PostAsync("/xcron/setQueue", """{"name":"pay/bank"}""");
-        await CreateAsync("pay/settle", 1, "@yearly", ""","queue":"pay/bank","calendar":"cn" """);
+        await CreateAsync("pay/settle", 1, "@yearly", ""","queue":"pay/bank","calendar":"cn","day_off":"next" """);
         await CreateAsync("pay/report", 1, "@after pay/settle");
         await CreateAsync("pay/stopped", 1, "@yearly", ""","paused":true""");
         await CreateAsync("order/1001", 2, "+1h");
@@ -162,8 +163,8 @@ internal sealed class BackupRecipeTests : DaemonFixture
             .EnumerateArray().Select(static task => task.GetProperty("name").GetString()),
     ];
 
-    private Task<JsonElement> CreateAsync(string name, int type, string format, string more = "") => _old.PostAsync(
-        "/xcron/createTask",
+    private Task<JsonElement> CreateAsync(string name, int type, string format, string more = "") => _old.CallAsync(
+        "createTask",
         $$"""
         {"name":"{{name}}","type":{{type}},"format":"{{format}}","callback":{"url":"{{Receiver.Url}}/{{name}}"}{{more}}}
         """);

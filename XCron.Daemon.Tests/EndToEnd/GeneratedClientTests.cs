@@ -42,7 +42,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         string id = created!.Data!.TaskId!;
         var found = await xcron.QueryTask.GetAsync(ask => ask.QueryParameters.TaskId = id);
         var deleted = await xcron.DeleteTask.PostAsync(new() { TaskId = id });
-        Console.WriteLine($"{found!.Data!.Callback!.Url} {found.Data.Retry!.MaxAttempts} {deleted!.Data!.Running}");
+        Console.WriteLine($"{found!.Data!.Callback!.Url} {found.Data.Retry!.For} {deleted!.Data!.Running}");
         """;
 
     private const string NSwagProgram = """
@@ -53,7 +53,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         var created = await xcron.CreateTaskAsync(new CreateTaskRequest { Format = "+1h", Callback = callback });
         var found = await xcron.QueryTaskAsync(created.Data.Task_id, null, null);
         var deleted = await xcron.DeleteTaskAsync(new DeleteTaskRequest { Task_id = created.Data.Task_id });
-        Console.WriteLine($"{found.Data.Callback.Url} {found.Data.Retry.Max_attempts} {deleted.Data.Running}");
+        Console.WriteLine($"{found.Data.Callback.Url} {found.Data.Retry.For} {deleted.Data.Running}");
         """;
 
     private const string TypeScriptProgram = """
@@ -67,10 +67,10 @@ internal sealed class GeneratedClientTests : DaemonFixture
         });
         const id: string = created.data!.data.task_id;
         const found = await xcron.GET("/xcron/queryTask", { params: { query: { task_id: id } } });
-        const attempts: number | undefined = found.data!.data.retry.max_attempts;
+        const seconds: number | undefined = found.data!.data.retry.for;
         const deleted = await xcron.POST("/xcron/deleteTask", { body: { task_id: id } });
         const running: boolean = deleted.data!.data.running;
-        console.log(`${found.data!.data.callback.url} ${attempts} ${running}`);
+        console.log(`${found.data!.data.callback.url} ${seconds} ${running}`);
 
         type Task = paths["/xcron/createTask"]["post"]["requestBody"]["content"]["application/json"];
         const right: Partial<Task> = { deadline: "2h", misfire: "skip", callback: { url: "u", body: { id: 1 } } };
@@ -115,7 +115,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
 
         var output = await RunAsync("dotnet", "run", "--project", _folder, "--", _daemon.HttpAddress);
 
-        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 5 False\n"));
+        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 86400 False\n"));
     }
 
     [Test]
@@ -129,7 +129,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
 
         var output = await RunAsync("dotnet", "run", "--project", _folder, "--", _daemon.HttpAddress);
 
-        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 5 False\n"));
+        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 86400 False\n"));
         var client = await File.ReadAllTextAsync(Path.Combine(_folder, "XCronApi.cs"));
         Assert.That(Regex.Matches(client, @"public (partial class|enum) \w+\d\b"), Is.Empty);
     }
@@ -146,7 +146,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
 
         var output = await RunAsync("node", Path.Combine(_folder, "shop.mjs"), _daemon.HttpAddress);
 
-        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 5 false\n"));
+        Assert.That(output, Does.EndWith("http://127.0.0.1:1/settle 86400 false\n"));
     }
 
     private static string NodeTool(string name) => Tool(Path.Combine("node_modules", ".bin", name));

@@ -63,7 +63,7 @@ internal sealed class OtherZoneDataTests : DaemonFixture
             });
             await MoveLeadershipAsync(Daemons[0]);
             var ids = new List<string>();
-            foreach (var zone in (string?[])["Europe/Berlin", "America/New_York", null])
+            foreach (var zone in (string[])["Europe/Berlin", "America/New_York", "UTC"])
                 ids.Add(await CreateNightlyAsync(Daemons[0], zone));
             var ofWrong = await CreateNightlyAsync(Daemons[2], "Europe/Berlin");
             var before = await NextRunsAsync(Daemons[0], [.. ids, ofWrong]);
@@ -122,12 +122,11 @@ internal sealed class OtherZoneDataTests : DaemonFixture
             () => target.Output);
     }
 
-    private static async Task<string> CreateNightlyAsync(DaemonProcess daemon, string? timezone)
+    private static async Task<string> CreateNightlyAsync(DaemonProcess daemon, string timezone)
     {
-        var zone = timezone is null ? "" : $"\"timezone\":\"{timezone}\",";
         var answer = await daemon.PostAsync(
             "/xcron/createTask",
-            $$"""{"type":1,{{zone}}"format":"30 3 * * *","callback":{"url":"http://127.0.0.1:9/"} }""");
+            $$"""{"timezone":"{{timezone}}","format":"30 3 * * *","callback":{"url":"http://127.0.0.1:9/"} }""");
         Assert.That(answer.GetProperty("code").GetInt32(), Is.Zero, answer.ToString());
         return answer.GetProperty("data").GetProperty("task_id").GetString()!;
     }

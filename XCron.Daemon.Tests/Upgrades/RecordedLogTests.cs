@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
@@ -80,11 +81,21 @@ internal sealed class RecordedLogTests
         }
     }
 
-    /// <summary>The lines of the tasks, queues and calendars, without the mark of a backfill that a restore stops.
-    /// </summary>
+    /// <summary>The lines of the tasks, queues and calendars.</summary>
     private static IEnumerable<string> ItemsOf(string backup) =>
         from line in backup.TrimEnd().Split('\n')
         where BackupLines.KeyOf(Encoding.UTF8.GetBytes(line))
             is BackupLines.TaskKey or BackupLines.QueueKey or BackupLines.CalendarKey
-        select line.Replace(",\"stopped_by\":\"restore\"", "");
+        select WithoutStopOfBackfill(line);
+
+    /// <summary>A restore stops a backfill, and takes back its run if that has not begun.</summary>
+    private static string WithoutStopOfBackfill(string line)
+    {
+        var item = JsonNode.Parse(line.Replace(",\"stopped_by\":\"restore\"", ""))!;
+        var takenBack = item["open_runs"]?.AsArray()
+            .RemoveAll(static run => run!["backfill"] is not null && (int)run["attempt"]! == 0);
+        if (takenBack > 0)
+            item["runs_by_hand"] = (long)item["runs_by_hand"]! - takenBack;
+        return item.ToJsonString();
+    }
 }

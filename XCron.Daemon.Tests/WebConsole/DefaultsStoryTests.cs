@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Tests.EndToEnd;
 using static Microsoft.Playwright.Assertions;
 
 namespace XCron.Daemon.Tests.WebConsole;
@@ -111,6 +112,13 @@ internal sealed partial class DefaultsStoryTests() : StoryFixture(HttpStatusCode
         await Tab.SeesAsync("next attempt");
         await Tab.ClickAsync("Pause");
         await Tab.Button("Resume").WaitForAsync();
+
+        // A retry may have begun just before the pause.
+        var run = (await Server.GetAsync("/xcron/listRuns?name=job")).GetProperty("data").GetProperty("runs")[0];
+        var tryNow = $$"""{"run_id": "{{run.GetProperty("run_id")}}", "dry_run": true}""";
+        await Eventually.HoldsAsync(
+            async () => (await Server.PostAsync("/xcron/retryRun", tryNow)).GetProperty("code").GetInt32() == 0,
+            () => Server.Output);
         var calls = Receiver.Callbacks.Count;
 
         await Tab.ClickAndConfirmAsync("Try now", "Try job now?");
