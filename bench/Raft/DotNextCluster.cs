@@ -31,7 +31,7 @@ internal sealed class DotNextCluster : IAsyncDisposable
         for (var i = 0; i < count; i++)
         {
             var location = Path.Combine(cluster._scratch.Path, $"{i}");
-            var machine = new DotNextMachine(new DirectoryInfo(Path.Combine(location, "db")));
+            var machine = new DotNextMachine(new DirectoryInfo(Path.Combine(location, "db")), takesSnapshots: true);
             await machine.RestoreAsync(CancellationToken.None);
             var log = new WriteAheadLog(
                 new WriteAheadLog.Options { Location = location, ChunkSize = 16 << 20 }, machine);
