@@ -33,7 +33,7 @@ internal sealed class StrangerTests : MachinesFixture
             {"name": "first", "format": "+0s", "callback": {"url": "http://localhost:8000/", "method": "GET"}}
             """);
         await A.CallAsync("createTask", """
-            {"name": "delete", "format": "+0s",
+            {"name": "delete", "format": "+0s", "retry": {"max_attempts": 1},
              "callback": {"url": "http://localhost:8000/xcron/deleteTask", "body": {"name": "order"}}}
             """);
 
