@@ -145,9 +145,17 @@ internal sealed class CallChecks(
             wrong($"sent {call.StartMs - answer.EndedMs} ms after a delete was answered: {call}");
     }
 
+    /// <summary>In a long job, a worker's report counts for more than a 2xx. If that worker fails, a retry follows.
+    /// </summary>
+    private static bool HasWorkerReported(TaskChronicle task, TargetCall earlier, TargetCall call) =>
+        earlier.Token.Length > 0 && task.Log.Exists(happened => happened.Kind == LogKind.Report
+            && happened.AtMs >= earlier.StartMs && happened.AtMs <= call.StartMs
+            && happened.After?.Runs.Find(call.Run) is { } run && run != happened.Before?.Runs.Find(call.Run));
+
     private void CheckPair(TaskChronicle task, TargetCall earlier, TargetCall call, LogEvent grant)
     {
-        if (earlier.Run == call.Run && earlier.IsOk && earlier.AnsweredMs <= call.StartMs)
+        if (earlier.Run == call.Run && earlier.IsOk && earlier.AnsweredMs <= call.StartMs
+            && !HasWorkerReported(task, earlier, call))
         {
             Doubled++;
             if (quiet.IsFree(earlier.StartMs, call.StartMs) || !history.MayLoseOwners)
