@@ -347,7 +347,7 @@ internal sealed class OutboxTests(string kind)
         await shop.RunOfAsync(name, XCronRunStatus.Ok);
 
         // A relay has died before it could remove the row.
-        await _db.RunAsync("INSERT INTO xcron_outbox SELECT * FROM sent");
+        await _db.RunAsync("INSERT INTO xcron_outbox (name, task, created) SELECT name, task, created FROM sent");
         await _db.RunAsync("DROP TABLE sent");
         await UntilRowsAsync();
         if (!replaces)

@@ -236,6 +236,7 @@ lose_everything() {
   in_pod cron-0 create orders/1 +1h http://orders.invalid/ > /dev/null
   eventually "backups of the new cluster" prints "of 2 clusters" in_pod cron-0 restore /backups --dry-run
   in_pod cron-0 restore /backups --cluster "$lost" --yes > /dev/null
+  in_pod cron-0 resume --paused-by restore --yes > /dev/null
   is_well 3
   say "after the loss of all disks, the backup of the lost cluster is restored"
 }

@@ -213,7 +213,7 @@ public class OutboxTest {
         String id = xcron.query("remind").get().getId();
 
         // A relay has died before it could remove the row.
-        db.update("INSERT INTO xcron_outbox SELECT * FROM sent");
+        db.update("INSERT INTO xcron_outbox (name, task, created) SELECT name, task, created FROM sent");
         db.execute("DROP TABLE sent");
         awaitRows();
         schedule(outbox, remind, task("next"));
