@@ -41,7 +41,7 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
             _judged.Add(timeMs);
         if (audit.Lists(timeMs))
             _listed[timeMs] = audit;
-        else if (debt is { } owed && IsOverdue(owed, audit) && !MayBeSettled(timeMs, owed.SinceMs, audit))
+        else if (debt is { } owed && IsOverdue(timeMs, owed, audit) && !MayBeSettled(timeMs, owed.SinceMs, audit))
             Wrong($"has missed the deadline of {DueTime.Show(timeMs)}, which is not outstanding");
         else if (_listed.TryGetValue(timeMs, out var former) && MustStay(timeMs, former, audit)
             && !MayBeSettled(timeMs, former.AskedMs, audit))
@@ -103,10 +103,14 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
             ? MayBeOwed(before, timeMs)
             : step.DueTimes.GetValueOrDefault(timeMs)?.Calendars.Contains(step.CalendarAt(timeMs).Number) == true);
 
-    private bool IsOverdue(Owed debt, Audit audit)
+    /// <summary>A clock that goes back behind a time takes it off the list, until that time comes again.</summary>
+    private bool IsOverdue(long timeMs, Owed debt, Audit audit)
     {
         var editedMs = task.Edits.FindLast(edit => edit.AtMs <= audit.AnsweredMs)!.AtMs;
-        return quiet.HadTime(task, Math.Max(Math.Max(debt.SinceMs, debt.DeadlineMs), editedMs), audit);
+        var correction = task.Corrections.FindLast(step =>
+            step.AtMs <= audit.AnsweredMs && step.Command.Update.CorrectedMs < timeMs);
+        var changedMs = Math.Max(editedMs, correction?.AtMs ?? 0);
+        return quiet.HadTime(task, Math.Max(Math.Max(debt.SinceMs, debt.DeadlineMs), changedMs), audit);
     }
 
     /// <summary>A calendar can take a time away that has had no run, and so can the correction of a clock.</summary>

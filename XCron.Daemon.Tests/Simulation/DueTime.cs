@@ -26,6 +26,7 @@ internal sealed class DueTime(long ms)
     public static SortedDictionary<long, DueTime> AllOf(WatchedTask task, History history, ExpectedTimes expected)
     {
         SortedDictionary<long, DueTime> times = [];
+        HashSet<long> kept = [];
         var calendars = task.Calendars.Select(static step => step.Command.SetCalendar).DefaultIfEmpty().ToList();
         var edits = task.Edits
             .Where((edit, index) => index == 0 || edit.Definition.Format != task.Edits[index - 1].Definition.Format);
@@ -45,8 +46,11 @@ internal sealed class DueTime(long ms)
             foreach (var (timeMs, numbers, first) in dueTimes)
             {
                 var isOutside = (timeMs <= edit.EarliestMs && !schedule.Moves) || timeMs > next?.LatestMs;
-                if ((isOutside || numbers[^1] < first) && !history.IsWrongTime(timeMs))
+                var isKept = isOutside && IsKeptForItsDay(edit, timeMs);
+                if (((isOutside && !isKept) || numbers[^1] < first) && !history.IsWrongTime(timeMs))
                     continue;
+                if (isKept)
+                    kept.Add(timeMs);
                 var time = times[timeMs] = times.GetValueOrDefault(timeMs) ?? new(timeMs);
                 time.Calendars.UnionWith(numbers);
                 if (timeMs <= edit.LatestMs || timeMs > next?.EarliestMs)
@@ -56,8 +60,8 @@ internal sealed class DueTime(long ms)
                 var isOnDayOfEdit = timeMs < edit.NextDueMs && DayOf(edit, timeMs) == DayOf(edit, edit.AtMs);
                 if (isOnDayOfEdit
                     && dueTimes.Count(one => one.TimeMs <= timeMs && DayOf(edit, one.TimeMs) == DayOf(edit, timeMs))
-                    <= times.Values.Count(one =>
-                        one.IsInSchedule && one.Ms <= edit.AtMs && DayOf(edit, one.Ms) == DayOf(edit, timeMs)))
+                    <= times.Values.Count(one => (one.IsInSchedule || kept.Contains(one.Ms))
+                        && one.Ms <= edit.AtMs && DayOf(edit, one.Ms) == DayOf(edit, timeMs)))
                     continue;
 
                 // A day that was off comes back if the schedule has neither changed nor had a later time.
@@ -78,6 +82,13 @@ internal sealed class DueTime(long ms)
         }
 
         return times;
+
+        // With done_within, a day keeps its number of runs also if new hours have passed. They are due at once, or one
+        // of them stays at its old hour.
+        bool IsKeptForItsDay(Edit own, long timeMs) => edits.Skip(1).Any(edit =>
+            edit.Definition.DoneWithinMs != 0 && DayOf(edit, timeMs) == DayOf(edit, edit.AtMs) && (edit == own
+                ? edit.NextDueMs != 0 && edit.NextDueMs <= timeMs && timeMs <= edit.AtMs
+                : edit.AtMs > own.AtMs && edit.NextDueMs == timeMs));
 
         static DateTime DayOf(Edit edit, long timeMs) => TimeZoneInfo.ConvertTimeBySystemTimeZoneId(
             DateTimeOffset.FromUnixTimeMilliseconds(timeMs), edit.Definition.Timezone).Date;

@@ -53,6 +53,9 @@ internal sealed class JournalChecks(History history, DebtVerdict verdict)
             verdict.Count("restored paused");
         }
 
+        // A person can still ask for the next attempt.
+        if (step.Command.Retry is { } retry && retry.TaskId == task.Id.Value)
+            _held.Remove((task.Id, retry.RunSequence));
         _held.RemoveWhere(run => run.Task == task.Id
             && (task.Pause is null || task.IsGone || !Array.Exists(task.Open, open => open.Sequence == run.Sequence)));
         foreach (var run in task.Open.Where(run => before is not null && _held.Contains((task.Id, run.Sequence))))

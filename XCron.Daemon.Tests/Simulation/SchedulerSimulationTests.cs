@@ -48,6 +48,8 @@ internal sealed class SchedulerSimulationTests
 
     [TestCase(1, 1)]
     [TestCase(2, 4, Category = "Release")]
+    [TestCase(2710813, 1, Category = "Release", Description = "A clock goes back behind outstanding times.")]
+    [TestCase(2710823, 2, Category = "Release", Description = "A retry after a restore, and a run at its old hour.")]
     [Category("Slow")]
     public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)
     {

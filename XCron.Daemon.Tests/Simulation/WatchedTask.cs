@@ -29,6 +29,8 @@ internal sealed class WatchedTask
         Calendars = accepted.FindAll(step => step.Command.SetCalendar?.Name == Edits[0].Definition.Calendar);
         Dismissals = accepted.FindAll(step =>
             step.Command.Dismiss?.TaskId == id.Value && (step.Dismissed > 0 || step.Command.Dismiss.UntilMs != 0));
+        Corrections = accepted.FindAll(step => step.Command.Update is { CorrectedMs: not 0 } update
+            && update.TaskId == id.Value);
         Successes = [.. SuccessesOf(history, id)];
         Confirmed = [.. DebtAuditor.SuccessesOf(history, id).Where(run => run.HeardMs <= BackedUpMs
             || !Successes.Exists(one => one.TimeMs == run.TimeMs && one.SaidMs < RestoredMs))];
@@ -64,6 +66,9 @@ internal sealed class WatchedTask
 
     /// <summary>Without those of one time whose answer said that nothing was dismissed.</summary>
     public List<DebtStep> Dismissals { get; }
+
+    /// <summary>The updates that took its schedule back, because a clock had gone back.</summary>
+    public List<DebtStep> Corrections { get; }
 
     /// <summary>Each time that the service has done, and when it said so. xcron may not have recorded it.</summary>
     public List<(long TimeMs, long SaidMs, long AnsweredMs)> Successes { get; }
