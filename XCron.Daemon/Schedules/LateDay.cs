@@ -43,9 +43,7 @@ internal static partial class LateDay
     /// <summary>The same format, but it takes the last day in a month that lacks the latest of the days.</summary>
     private static string ForEachMonth(string format, CrontabFields line, int[] days)
     {
-        var words = format.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries);
-        var zoneWords = ScheduleParser.NamesTimezone(format) ? 1 : 0;
-        var hasSeconds = words.Length - zoneWords > 5 && !format.Contains("cron(", StringComparison.OrdinalIgnoreCase);
+        var (words, zoneWords, hasSeconds) = WrittenFields.Of(format);
         var dayIndex = zoneWords + (hasSeconds ? 3 : 2);
         if (days[^1] == 31)
         {

@@ -20,11 +20,8 @@ internal static partial class LongStep
 
     private static IEnumerable<Wording> WarningsOf(string expression)
     {
-        // A zone stands before the fields as TZ=…. AWS's cron(…) has a year, and no seconds.
-        var words = expression.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries)
-            .Where(static word => !word.Contains('=')).ToArray();
-        var hasSeconds = words.Length > 5 && !expression.Contains("cron(", StringComparison.OrdinalIgnoreCase);
-        foreach (var (word, (spec, unit)) in words.Zip(Fields.Skip(hasSeconds ? 0 : 1)))
+        var (words, first, hasSeconds) = WrittenFields.Of(expression);
+        foreach (var (word, (spec, unit)) in words.Skip(first).Zip(Fields.Skip(hasSeconds ? 0 : 1)))
         {
             var size = spec.High - spec.Low + 1;
             if (int.TryParse(Step().Match(word).ValueSpan, CultureInfo.InvariantCulture, out var step) && step > size)
