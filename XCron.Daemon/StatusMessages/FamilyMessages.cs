@@ -234,7 +234,7 @@ internal static class FamilyMessages
         var body = Wording.Sentences(BacklogMessages.OfMissed(found), run?.Body ?? names);
         return new Message(title, body) { Answer = run?.Answer }.Advise(
             NextActions.Inspect,
-            "xcron will not send them. Check what that means for your business.",
+            "xcron sends no expired run. Check what that means for your business.",
             "xcron 不会再发送。请确认对业务的影响。",
             found.Rest ? "xcron runs --status skipped" : LookAt(found, TaskWords.Expired));
     }
