@@ -80,7 +80,8 @@ internal sealed class ConsolePage : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Page.Context.DisposeAsync();
+        // Chromium can hang for ever if a page is closed while it reloads. A test must wait for the new page.
+        await Page.Context.CloseAsync().WaitAsync(TimeSpan.FromMilliseconds(MaxWaitMs), TimeProvider.System);
         lock (_errors)
             Assert.That(_errors, Is.Empty, "errors on the browser's console");
     }

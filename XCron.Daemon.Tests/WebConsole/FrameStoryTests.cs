@@ -73,6 +73,7 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
 
         await Tab.ClickAsync("中文");
         await Expect(Tab.Page).ToHaveURLAsync("/manual/docs/zh/guides/calls.md");
+        await Expect(Heading).ToHaveTextAsync("常用调用");
 
         Task HoldsAsync(string script) =>
             Eventually.HoldsAsync(() => Tab.Page.EvaluateAsync<bool>(script), () => script);
