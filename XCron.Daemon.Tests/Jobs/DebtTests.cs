@@ -186,7 +186,7 @@ internal sealed class DebtTests : IDisposable
         await _world.OnJobAsync("runTask");
         await _world.PassAsync(7);
 
-        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("next 12 paused"));
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("next 11.999 paused"));
     }
 
     [Test]
@@ -202,7 +202,7 @@ internal sealed class DebtTests : IDisposable
         await _world.OnJobAsync("runTask");
         await _world.PassAsync(32);
 
-        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("next 22 paused"));
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("next 21.999 paused"));
     }
 
     [Test]

@@ -371,7 +371,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
 
         await _world.DoAsync("resumeTask", """{"name": "feed"}""");
         await _world.PassAsync(4);
-        Assert.That(Sent("job"), Is.EqualTo("10 20 26 30"));
+        Assert.That(Sent("job"), Is.EqualTo("10 20 25.999 30"));
     }
 
     [Test]

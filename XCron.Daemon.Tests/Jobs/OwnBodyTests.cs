@@ -173,7 +173,8 @@ internal sealed class OwnBodyTests : IDisposable
         await _world.PassAsync(1);
         Assert.That(await _world.StatusesAsync("job"), Is.EqualTo("skipped"));
 
-        await _world.OnJobAsync("retryRun", $"\"scheduled_time\": \"{At(0)}\"");
+        var time = (await _world.RunsAsync("job"))[0].GetProperty("scheduled_time");
+        await _world.OnJobAsync("retryRun", $"\"scheduled_time\": \"{time}\"");
 
         Assert.That(Bodies, Is.EqualTo([Seven]));
     }

@@ -285,7 +285,7 @@ internal sealed class RepairTests : IDisposable
         await RunAsync(Every10, Watched, 3);
         await _world.OnJobAsync("runTask");
 
-        Assert.That(await FailureAsync(), Is.EqualTo("open 3, next 3"));
+        Assert.That(await FailureAsync(), Is.EqualTo("open 2.999, next 2.999"));
     }
 
     [Test]

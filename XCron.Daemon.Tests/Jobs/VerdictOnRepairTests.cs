@@ -194,6 +194,20 @@ internal sealed class VerdictOnRepairTests : IDisposable
     }
 
     [Test]
+    public async Task A_success_by_hand_warns_of_a_retry_also_if_it_was_asked_for_at_a_whole_second()
+    {
+        await _world.CreateAsync("job", "*/10 * * * * *", """ "retry": {"max_attempts": 1} """);
+        await _world.PassAsync(13);
+        Mend();
+
+        await _world.OnJobAsync("runTask");
+        await _world.PassAsync(1);
+
+        var failed = (await _world.RunsAsync("job"))[^1];
+        Assert.That(failed.TryGetProperty("caution", out var caution) ? $"{caution}" : null, Is.EqualTo("run_by_hand"));
+    }
+
+    [Test]
     public async Task A_dismissed_order_that_is_retried_gets_its_whole_time_and_fails_visibly()
     {
         await _world.CreateAsync("job", "+1s", """ "retry": {"for": 10} """);

@@ -6,6 +6,7 @@ using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
@@ -93,11 +94,13 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         if (needsCurrentState && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
 
+        // A run for now is told from the runs of a cron expression by its time, which must not be a whole second.
+        var looksScheduled = request.IsForNow && BusinessDays.IsOfCron(request.NowMs);
         var command = new RunTask
         {
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
-            NowMs = request.NowMs,
+            NowMs = looksScheduled ? request.NowMs - 1 : request.NowMs,
             ScheduledMs = request.ScheduledMs,
             Again = request.Again,
             Body = request.Body,
