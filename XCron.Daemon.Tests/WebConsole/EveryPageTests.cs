@@ -149,7 +149,9 @@ internal sealed class EveryPageTests() : StoryFixture(HttpStatusCode.BadGateway)
             await Tab.Page.Locator("#main").FocusAsync();
             await Tab.Page.Keyboard.PressAsync("n");
             await Tab.ConfirmAsync(Question);
-            await Tab.Page.WaitForURLAsync("**/new");
+
+            // The address changes first. Until the form has come, the old page still has its typed work.
+            await Expect(Tab.Page.Locator("#title")).ToBeEmptyAsync();
             await OpenAsync(path);
         }
     }
