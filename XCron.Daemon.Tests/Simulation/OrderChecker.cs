@@ -188,7 +188,8 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
             ? !model.IsInOrder || !task.Definition.InOrder
             : row.Status == RunStatus.Cancelled || !model.Insisted.Contains(timeMs) || model.Definition.MaxAttempts == 1
                 || step.Command.Report is { NoRetry: true }
-                || (model.Definition.AsyncMustReport && row.HttpStatus == 200);
+                || (model.Definition.AsyncMustReport
+                    && _calls[(task.Id, timeMs)].Any(call => (call.Attempt, call.Status) == (row.Attempt, 200)));
         if (isDropped && !isAllowed)
             _verdict.Wrong(task, $"has dropped {timeMs}: {row.Error}", step.AtMs);
         model.GivenUp.UnionWith(model.Owed.GetViewBetween(timeMs, row.LastScheduledMs).Append(timeMs));
