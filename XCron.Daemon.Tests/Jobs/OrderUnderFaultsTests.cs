@@ -59,6 +59,20 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task An_until_can_be_taken_back_although_it_covers_a_future_time_that_was_dismissed_before()
+    {
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("next", "@after job");
+        await DismissAsync("job", 40);
+
+        await _world.OnJobAsync("dismissRun", $"\"until\": \"{At(55)}\", \"skip\": true");
+        await _world.OnJobAsync("dismissRun", $"\"until\": \"{At(15)}\", \"skip\": true");
+        await _world.PassAsync(51);
+
+        Assert.That((Sent("job"), Sent("next")), Is.EqualTo(("20 30 50", "20 30 50")));
+    }
+
+    [Test]
     public async Task A_dismissal_outlasts_a_day_off_that_is_taken_back()
     {
         await SetDaysOffAsync("");

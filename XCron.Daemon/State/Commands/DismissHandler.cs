@@ -125,7 +125,7 @@ internal static class DismissHandler
             ? DebtRules.WithoutFutureSkips(task, command.NowMs, command.UntilMs)
             : before;
         var after = command.UntilMs != 0
-            ? DebtRules.DismissUntil(withoutFutureDebts, command.UntilMs, command.NowMs)
+            ? DebtRules.DismissUntil(withoutFutureDebts, command.UntilMs, command.NowMs, version)
             : DebtRules.Dismiss(before, debtMs, command.NowMs);
         if (ReferenceEquals(after, before))
             return (task, 0);

@@ -247,12 +247,13 @@ internal static class DebtRules
     /// only for the future. For example, a person dismisses until Friday, and on Tuesday changes that to Wednesday.
     /// Thursday and Friday are then owed again.
     /// </summary>
-    public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs)
+    public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs, ClusterVersion version)
     {
         // passedMs is the present. A debt up to untilMs proves that its time has passed, even if the clock of the node
-        // that took the call is behind.
-        var passedMs = ledger.Debts.Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs)
-            .Append(nowMs).Max();
+        // that took the call is behind. A dismissed time proves nothing, because a person can dismiss Friday on Monday.
+        var passedMs = ledger.Debts
+            .Where(debt => debt.State != DebtState.Dismissed || !version.Has(Rule.FutureDismissalsStayAhead))
+            .Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs).Append(nowMs).Max();
 
         // Free settles for good the past times that this call or an earlier one has dismissed. Future times are only
         // noted in DismissedUntilMs, which the next call replaces.
