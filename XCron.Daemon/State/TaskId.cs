@@ -7,6 +7,13 @@ internal readonly record struct TaskId(long Value) : IComparable<TaskId>
 {
     public int CompareTo(TaskId other) => Value.CompareTo(other.Value);
 
+    /// <summary>
+    /// Spreads the milliseconds, and keeps the ids of one millisecond together. GroupBy and ToLookup have 2^n - 1
+    /// buckets, and the hash of a long would put a million ids of batches into a few thousand of them.
+    /// </summary>
+    public override int GetHashCode() =>
+        unchecked((int)Value + ((int)(Value >> TaskIdSequence.CounterBits) * (int)0x9E3779B1));
+
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
@@ -16,7 +23,8 @@ internal readonly record struct TaskId(long Value) : IComparable<TaskId>
 /// </summary>
 internal sealed record TaskIdSequence
 {
-    private const int CounterBits = 22;
+    public const int CounterBits = 22;
+
     private const long MaxMs = (1L << 41) - 1;
 
     /// <summary>Ids count from this time, in Unix milliseconds. Only tests choose another, for short ids.</summary>
