@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
@@ -125,7 +124,7 @@ internal static partial class Mistakes
 
         // These two are not in the tree of commands, so they are added at the top level.
         if (!command.Parents.Any())
-            names.AddRange(["recover", CliProgram.TestServer]);
+            names.AddRange(["recover", "test-server"]);
         var suggestion = Suggest(message, word, names);
         return suggestion == message ? $"{message}. The commands are {string.Join(", ", names)}" : suggestion;
     }
