@@ -300,7 +300,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A long job whose attempt has got a 2xx without a report gets no retry when it expires.</summary>
     public static Rule UnreportedJobsEnd => new(ClusterVersion.V011);
 
-    /// <summary>A future time that was dismissed by itself does not keep an until from being taken back.</summary>
+    /// <summary>A person can shorten an until, even if it covers a future time that was already dismissed.</summary>
     public static Rule FutureDismissalsStayAhead => new(ClusterVersion.V011);
 
     /// <summary>The history has rows for failed attempts. Earlier releases take such a row for damage.</summary>

@@ -94,7 +94,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         if (needsCurrentState && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
 
-        // A run for now is told from the runs of a cron expression by its time, which must not be a whole second.
+        // xcron takes a run at a whole second for a run of the schedule. So a run for now must not get such a time.
         var looksScheduled = request.IsForNow && BusinessDays.IsOfCron(request.NowMs);
         var command = new RunTask
         {
