@@ -4,6 +4,7 @@ using XCron.Daemon.Tests.Fuzzing;
 using XCron.Daemon.Tests.Manual;
 using XCron.Daemon.Tests.Simulation;
 using XCron.Daemon.Tests.Simulation.AlertDays;
+using XCron.Daemon.Tests.Simulation.Gateways;
 using XCron.Daemon.Tests.Soak;
 using XCron.Daemon.Tests.Upgrades;
 using XCron.Daemon.Tests.WebConsole;
@@ -33,6 +34,8 @@ internal static class Program
                 return command.Run();
             case ["alert-days", .. var options] when AlertDaysCommand.Parse(options) is { } command:
                 return command.Run();
+            case ["gateways", var first, var count]:
+                return GatewaysCommand.Run(first, count);
             case ["fuzz", .. var options] when FuzzCommand.Parse(options) is { } command:
                 return await command.RunAsync();
             case ["screenshots", var address, var folder]:
@@ -53,6 +56,7 @@ internal static class Program
                 await Console.Error.WriteLineAsync(SoakOptions.Usage);
                 await Console.Error.WriteLineAsync(SimulateCommand.Usage);
                 await Console.Error.WriteLineAsync(AlertDaysCommand.Usage);
+                await Console.Error.WriteLineAsync(GatewaysCommand.Usage);
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
                 await Console.Error.WriteLineAsync(Reference.Usage);

@@ -191,6 +191,9 @@ internal sealed record TargetCall
     /// <summary>The connection was refused, so the service saw nothing.</summary>
     public bool IsRefused { get; init; }
 
+    /// <summary>When the sender stopped waiting for a response, or 0.</summary>
+    public long HungUpMs { get; set; }
+
     /// <summary>When the target answered; 0 where it did not.</summary>
     public long AnsweredMs { get; set; }
 

@@ -13,6 +13,9 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class SimulatedTarget(SimulationWorld world)
 {
+    /// <summary>In place of a status: the connection is closed without a response.</summary>
+    public const int Reset = -1;
+
     private readonly Dictionary<string, long> _refusingUntilMs = [];
     private readonly Dictionary<(string Host, NodeId Node), (long UntilMs, bool IsSilent)> _firewalls = [];
     private readonly SimulatedWorkers _workers = new(world);
@@ -76,13 +79,16 @@ internal sealed class SimulatedTarget(SimulationWorld world)
             return ConnectAsync(isRefused, isBlocked && firewall.IsSilent, cancellationToken);
 
         var (status, delayMs) = isJob ? _workers.Take(call) : host == "shop" ? Shop(call) : Behave(host, call.Attempt);
-        cancellationToken.UnsafeRegister(
-            static (state, token) => ((TaskCompletionSource<HttpResponseMessage>)state!).TrySetCanceled(token),
-            answered);
-        if (status == 0)
+        cancellationToken.Register(() =>
+        {
+            if (!answered.Task.IsCompleted)
+                call.HungUpMs = world.History.NowMs;
+            answered.TrySetCanceled(cancellationToken);
+        });
+        if (status is 0 or Reset)
         {
             // The connection breaks, or stays silent.
-            if (isJob && world.Random.Next(3) > 0)
+            if (status == Reset || (isJob && world.Random.Next(3) > 0))
                 world.Agenda.After(delayMs, () => answered.TrySetException(new HttpRequestException("reset")));
             return answered.Task;
         }

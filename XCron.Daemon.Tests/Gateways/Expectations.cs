@@ -1,0 +1,152 @@
+namespace XCron.Daemon.Tests.Gateways;
+
+/// <summary>
+/// Judges a <see cref="ServiceRecord"/> by what a service may expect of tasks with default settings, directly or behind
+/// a gateway that waits at least 10 s. It calls no product code, and its numbers are those of guarantees.md.
+/// </summary>
+internal sealed class Expectations(ServiceRecord record)
+{
+    private const long SecondMs = 1000;
+    private const long MinuteMs = 60 * SecondMs;
+    private const long HourMs = 60 * MinuteMs;
+
+    /// <summary>If contact ends earlier, nobody can tell whether the work has begun.</summary>
+    private const long ShortContactMs = 10 * SecondMs;
+
+    private readonly ILookup<WantedRun, StartedWork> _work = record.Work.ToLookup(static work => work.Run);
+
+    /// <summary>How late any call may be. A test with real programs on a busy machine needs more.</summary>
+    public long SlackMs { get; init; } = 3 * SecondMs;
+
+    /// <summary>One line for each expectation that a run has not met.</summary>
+    public List<string> Judge() =>
+    [
+        .. record.Wanted.SelectMany(run =>
+            new[] { Done(run), NotTwiceAtOnce(run), NotAgainAndAgain(run), Promptly(run), Explained(run) }
+                .OfType<string>().Select(wrong => $"{wrong}: {Describe(run)}")),
+        .. OldestFirst(),
+    ];
+
+    private static long RetryForMs(WantedRun run) => run.IsNightly ? HourMs : 24 * HourMs;
+
+    private static long TimeoutMs(WantedRun run) => run.IsNightly ? 10 * MinuteMs : 2 * MinuteMs;
+
+    private static bool IsConfirmed(StartedWork work) => work is { IsDone: true, CallerLeftMs: null };
+
+    private static bool HasLostContact(StartedWork work) => work.CallerLeftMs - work.StartMs >= ShortContactMs;
+
+    /// <summary>If the service is back well before the run's time is over, the run succeeds.</summary>
+    private string? Done(WantedRun run)
+    {
+        var endMs = run.DueMs + RetryForMs(run);
+        var lastTenthMs = endMs - (RetryForMs(run) / 10);
+        var isDownAtEnd = record.Downtimes.Exists(down => down.FromMs < endMs && lastTenthMs < down.ToMs);
+        var mustBeDone = run.Trait == Trait.Healthy && !isDownAtEnd && endMs + TimeoutMs(run) <= record.EndMs;
+        return mustBeDone && !_work[run].Any(IsConfirmed) ? "not done" : null;
+    }
+
+    private string? NotTwiceAtOnce(WantedRun run)
+    {
+        if (run.Trait is Trait.OutlastsTimeout or Trait.OutlastsBoth)
+            return null;
+        var overlaps = _work[run].Any(earlier => !(earlier.CallerLeftMs - earlier.StartMs < ShortContactMs)
+            && _work[run].Any(later => earlier.StartMs < later.StartMs && later.StartMs < earlier.EndMs));
+        return overlaps ? "twice at once" : null;
+    }
+
+    private string? NotAgainAndAgain(WantedRun run)
+    {
+        if (run.Trait == Trait.Healthy)
+            return null;
+        if (run.Trait != Trait.Bad)
+            return _work[run].Count(HasLostContact) > (run.IsNightly ? 4 : 13) ? "again and again" : null;
+
+        // Waits that double from a second allow log2 of the time, and then one attempt an hour. The first few attempts
+        // are free, because one failure does not show a bad run. After any other trouble, the waits may begin again.
+        const int FreeAttempts = 5;
+        var endMs = Math.Min(record.EndMs, LastSuccessMs(run));
+        var spanMs = Math.Max(SecondMs, endMs - run.DueMs);
+        var troubles = record.Downtimes.Count + record.DeadNodes.Count;
+        var allowed = ((FreeAttempts + Math.Log2(spanMs / SecondMs)) * (1 + troubles)) + (spanMs / HourMs);
+        return _work[run].Count(work => work.StartMs <= endMs) > allowed ? "a bad run again and again" : null;
+    }
+
+    /// <summary>
+    /// Unless contact was lost, a run is on time. After trouble, it may have waited for a tenth of its age, or for its
+    /// whole age if it is nightly, and for at most five minutes.
+    /// </summary>
+    private string? Promptly(WantedRun run)
+    {
+        const double Jitter = 1.2;
+        const long FailoverMs = 6 * SecondMs;
+        var hasLostContact = _work[run].Any(HasLostContact)
+            || record.Downtimes.Exists(down => down.IsSilent && run.DueMs < down.ToMs + TimeoutMs(run));
+        if (run.Trait != Trait.Healthy || run.IsQueued || hasLostContact)
+            return null;
+
+        var latestMs = run.DueMs + SlackMs;
+        var troubles = record.Downtimes.Select(static down => (down.FromMs, down.ToMs))
+            .Concat(record.DeadNodes.Select(static dead => (dead.FromMs, ToMs: dead.ToMs + FailoverMs)));
+        foreach (var (fromMs, toMs) in troubles.Order())
+        {
+            if (toMs < run.DueMs || latestMs + ShortContactMs < fromMs)
+                continue;
+            var waitMs = Math.Min(5 * MinuteMs, (toMs - run.DueMs) / (run.IsNightly ? 1 : 10));
+            latestMs = Math.Max(latestMs, toMs + (long)(Jitter * waitMs) + ShortContactMs + SlackMs);
+        }
+
+        var isInTime = _work[run].Any(work => work.StartMs <= latestMs && (IsConfirmed(work) || IsOpen(work)));
+        var hasTimeLeft = latestMs < run.DueMs + RetryForMs(run);
+        return isInTime || !hasTimeLeft || record.EndMs < latestMs
+            ? null
+            : $"later than {(latestMs - run.DueMs) / 1000.0} s";
+    }
+
+    /// <summary>Of the pairs that one outage has held up, nine in ten end with the later run's result.</summary>
+    private IEnumerable<string> OldestFirst()
+    {
+        foreach (var down in record.Downtimes.Where(static down => !down.IsSilent))
+        {
+            var pairs = record.Wanted.FindAll(run =>
+                run.After is { } first && down.FromMs <= first.DueMs && run.DueMs <= down.ToMs);
+            var overwritten = pairs.Count(run => LastDoneMs(run.After!) > LastDoneMs(run));
+            if (overwritten > Math.Ceiling(pairs.Count / 10.0))
+                yield return $"newest first: {overwritten} of {pairs.Count} pairs end with the earlier run";
+        }
+    }
+
+    /// <summary>A person hears of work that is always too long, and what to do about it.</summary>
+    private string? Explained(WantedRun run)
+    {
+        const long NoticeMs = 10 * MinuteMs;
+        string[] words = run.Trait switch
+        {
+            Trait.OutlastsGateway or Trait.OutlastsBoth => ["gateway gave up", "may still be running", "long job"],
+            Trait.OutlastsTimeout => ["callback.timeout", "may still be running", "long job"],
+            _ => [],
+        };
+        var isOverdue = _work[run].Any(work => HasLostContact(work) && work.CallerLeftMs + NoticeMs < record.EndMs);
+        if (words.Length == 0 || !isOverdue)
+            return null;
+
+        string[] all = [run.Name.Split('/')[0], .. words];
+        var isTold = record.Messages.Exists(text => all.All(word => text.Contains(word, StringComparison.Ordinal)));
+        return isTold ? null : "nobody was told the cause";
+    }
+
+    private bool IsOpen(StartedWork work) => work.CallerLeftMs is null && work.EndMs > record.EndMs;
+
+    private long LastDoneMs(WantedRun run) =>
+        _work[run].Where(static work => work.IsDone).Select(static work => work.EndMs).DefaultIfEmpty(0).Max();
+
+    /// <summary>Until when other runs have succeeded at the URL of this one.</summary>
+    private long LastSuccessMs(WantedRun run) =>
+        record.Work.FindLast(work => work.Run.Path == run.Path && IsConfirmed(work))?.StartMs ?? 0;
+
+    private string Describe(WantedRun run)
+    {
+        const int MaxShown = 15;
+        var starts = _work[run].Take(MaxShown).Select(work => $"{(work.StartMs - run.DueMs) / 1000.0:0.#}");
+        return $"{run.Name} was started {_work[run].Count()} times, at [{string.Join(", ", starts)}] s after its time";
+    }
+}

@@ -1,0 +1,111 @@
+using XCron.Daemon.Tests.Gateways;
+using static XCron.Daemon.Tests.Simulation.Gateways.GatewayPlan;
+
+namespace XCron.Daemon.Tests.Simulation.Gateways;
+
+/// <summary>Tasks with default settings behind gateways, judged by the service's own record.</summary>
+[Category("Slow")]
+internal sealed class GatewayTests
+{
+    private static readonly Gateway Direct = Named("none");
+    private static readonly Gateway Nginx = Named("nginx");
+
+    private static IEnumerable<string> Gateways => Gateway.All.Select(static gateway => gateway.Name);
+
+    [Test]
+    public void A_night_outlasts_a_deployment([ValueSource(nameof(Gateways))] string gateway)
+    {
+        var plan = new GatewayPlan(Named(gateway), Nodes: 1, 5 * MinuteMs)
+            .AddJob("settle", 10_000, workMs: 2000, isNightly: true).AddDowntime(9000, 30_000);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public void A_night_that_outlasts_its_gateway_is_started_four_times(
+        [Values("nginx", "Apache", "Varnish", "HAProxy for TCP")] string gateway)
+    {
+        var plan = new GatewayPlan(Named(gateway), Nodes: 1, 80 * MinuteMs)
+            .AddJob("settle", 10_000, workMs: 90_000, isNightly: true);
+
+        Assert.That(MinutesOfStarts(Judge(plan)), Is.EqualTo((long[])[0, 10, 30, 60]));
+    }
+
+    [Test]
+    public void Work_of_40_s_is_done_once([Values] bool isNightly, [Values] bool isQueued)
+    {
+        var plan = new GatewayPlan(Direct, Nodes: 1, 5 * MinuteMs).AddJob("mail", 10_000, 40_000, isNightly, isQueued);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public void A_mailing_that_always_outlasts_its_timeout_is_started_13_times_in_its_day()
+    {
+        var plan = new GatewayPlan(Direct, Nodes: 1, 25 * HourMs).AddJob("mail", 10_000, 300_000, isNightly: false);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(13));
+    }
+
+    [Test]
+    public void A_night_is_not_started_beside_itself_when_its_node_dies(
+        [Values(1, 3)] int nodes, [Values] bool isQueued, [Values] bool losesPower)
+    {
+        var plan = new GatewayPlan(Direct, nodes, 15 * MinuteMs)
+            .AddJob("settle", 10_000, workMs: 90_000, isNightly: true, isQueued);
+        plan.Deaths.Add(new(44_000, DownMs: 5000, losesPower));
+
+        Assert.That(MinutesOfStarts(Judge(plan)), Is.EqualTo((long[])[0, 10]));
+    }
+
+    [Test]
+    public void An_order_that_always_fails_doubles_its_waits([Values(0, 404, 503)] int status, [Values(1, 3)] int nodes)
+    {
+        var plan = new GatewayPlan(Nginx, nodes, 11 * MinuteMs) { StatusOfBadRun = status }
+            .AddOrders(everyMs: 1000, count: 660, badAtMs: 20_000);
+
+        Assert.That(Judge(plan).Work.Count(static work => work.Run.Trait == Trait.Bad), Is.InRange(9, 13));
+    }
+
+    [Test]
+    public void A_sale_that_began_and_ended_in_an_outage_ends_with_the_later_price(
+        [Values(20, 1000)] int items, [Values(1, 3)] int nodes, [Values(30, 600)] int downSeconds)
+    {
+        var downMs = 1000 * downSeconds;
+        var plan = new GatewayPlan(Nginx, nodes, downMs + (2 * MinuteMs))
+            .AddSale(items, downMs / 5, downMs * 3 / 5).AddDowntime(0, downMs);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(2 * items));
+    }
+
+    [Test]
+    public void Orders_go_on_soon_after_a_machine_was_off_for_eight_hours()
+    {
+        const int DownMs = 8 * HourMs;
+        var plan = new GatewayPlan(Nginx, Nodes: 1, DownMs + HourMs)
+            .AddOrders(everyMs: MinuteMs, count: 500).AddDowntime(0, DownMs, isMachineOff: true);
+
+        var waited = Judge(plan).Work.FindAll(static work => work.Run.DueMs < DownMs);
+
+        Assert.That(waited, Has.Count.EqualTo(479));
+        Assert.That(waited.Max(static work => work.StartMs), Is.LessThan(DownMs + (4 * MinuteMs)));
+    }
+
+    /// <summary>For more seeds, use <see cref="GatewaysCommand"/>.</summary>
+    [TestCase(1, 8)]
+    [TestCase(9, 92, Category = "Release")]
+    public void Random_stories_meet_the_expectations(int from, int seeds) =>
+        Assert.That(Enumerable.Range(from, seeds).SelectMany(GatewaysCommand.Judge), Is.Empty);
+
+    private static Gateway Named(string name) => Gateway.All.Single(gateway => gateway.Name == name);
+
+    private static long[] MinutesOfStarts(ServiceRecord record) =>
+        [.. record.Work.Select(static work => (work.StartMs - work.Run.DueMs) / MinuteMs)];
+
+    private static ServiceRecord Judge(GatewayPlan plan)
+    {
+        var record = GatewayStory.Run(plan);
+        Assert.That(new Expectations(record).Judge(), Is.Empty);
+        return record;
+    }
+}
