@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tests.Upgrades;
 
 /// <summary>
 /// An application that starts again and again during an upgrade, and each time sends the same apply and the same
-/// creates to any node. Its tasks leave out all that has a new default, and have forms that a new task may not have.
+/// creates to any node. Its tasks leave out all that has a default.
 /// </summary>
 internal sealed class StartingApplication(DaemonGroup daemons)
 {
@@ -17,8 +17,8 @@ internal sealed class StartingApplication(DaemonGroup daemons)
           {"name": "app/nightly", "format": "0 1 29 2 *", {{Callback}} },
           {"name": "app/check", "format": "@after app/nightly", {{Callback}} },
           {"name": "app/long", "format": "0 2 29 2 *", "async": {"timeout": 60, "heartbeat": 9}, {{Callback}} },
-          {"name": "app/payroll", "format": "0 9 25 5 *", "calendar": "app/work", {{Callback}} },
-          {"name": "app/quartz", "format": "0 0 9 ? 2 2-6", "paused": true, {{Callback}} }]}
+          {"name": "app/payroll", "format": "0 9 25 5 *", "calendar": "app/work", "day_off": "skip", {{Callback}} },
+          {"name": "app/quartz", "format": "quartz(0 0 9 ? 2 2-6)", "paused": true, {{Callback}} }]}
         """;
 
     private static readonly string[] Creates =
@@ -51,7 +51,7 @@ internal sealed class StartingApplication(DaemonGroup daemons)
         return starts;
     }
 
-    /// <summary>After the switch, an apply brings the new defaults, and has neither moved nor renewed a task.</summary>
+    /// <summary>After the switch, the tasks have their defaults, and none has been moved or renewed.</summary>
     public async Task FinishAsync()
     {
         Assert.That(await StartAsync(daemons[0]));
@@ -59,8 +59,9 @@ internal sealed class StartingApplication(DaemonGroup daemons)
         Assert.That(await ReadRunsAsync(), Is.EqualTo(_runs));
         Assert.That(await ShownAsync("nightly", "retry", "for"), Is.EqualTo("3600"));
         Assert.That(await ShownAsync("check", "callback", "timeout"), Is.EqualTo("600"));
-        Assert.That(await ShownAsync("long", "async", "must_report"), Is.EqualTo("false"));
-        Assert.That(await ShownAsync("report", "retry", "max_attempts"), Is.EqualTo("5"));
+        Assert.That(await ShownAsync("long", "async", "must_report"), Is.EqualTo("true"));
+        Assert.That(await ShownAsync("report", "retry", "for"), Is.EqualTo("3600"));
+        Assert.That(await ShownAsync("order", "callback", "timeout"), Is.EqualTo("30"));
 
         async Task<string> ShownAsync(string name, string group, string field) =>
             (await QueryAsync(name)).GetProperty(group).GetProperty(field).GetRawText();

@@ -66,6 +66,9 @@ internal static class TaskSamples
         """ "callback":{"expect":"OK"} """,
         """ "async":{"timeout":60,"must_report":true} """,
         """ "type":2,"format":"9999999999","if_past":"run" """,
+        """ "retry":{"for":"2h"} """,
+        """ "only_latest":true """,
+        """ "async":{"timeout":60,"must_report":false} """,
     ];
 
     public static IReadOnlyList<TaskSample> All { get; } =

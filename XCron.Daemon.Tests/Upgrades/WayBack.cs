@@ -167,14 +167,10 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
     /// <summary>A value with sorted fields, because releases write them in different orders.</summary>
     private static string Comparable(JsonNode? value) => value switch
     {
-        JsonObject fields => $"{{{string.Join(',', FieldsOf(fields).Order(StringComparer.Ordinal))}}}",
+        JsonObject fields => $"{{{string.Join(',', fields.Select(Comparable).Order(StringComparer.Ordinal))}}}",
         JsonArray items => $"[{string.Join(',', items.Select(Comparable))}]",
         _ => value?.ToJsonString() ?? "null",
     };
-
-    /// <summary>Release 0.10 leaves out a must_report that is false.</summary>
-    private static IEnumerable<string> FieldsOf(JsonObject fields) =>
-        fields.Select(Comparable).Where(static field => field != "must_report:false");
 
     /// <summary>The values of a change are JSON in a string, which releases escape in different ways.</summary>
     private static string Comparable(KeyValuePair<string, JsonNode?> field) =>

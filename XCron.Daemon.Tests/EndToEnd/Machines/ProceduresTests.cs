@@ -199,7 +199,7 @@ internal sealed class ProceduresTests : MachinesFixture
     }
 
     [Test]
-    public async Task A_cluster_of_0_10_is_upgraded_node_by_node([Values] bool hasSecret)
+    public async Task A_cluster_of_the_previous_release_is_upgraded_node_by_node([Values] bool hasSecret)
     {
         var old = await Release.PreviousAsync();
         TestMachine[] all = [A, B, C, D];

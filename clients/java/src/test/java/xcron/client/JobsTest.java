@@ -46,8 +46,8 @@ public class JobsTest {
     }
 
     @Test
-    public void aServerOf010ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_010");
+    public void aServerOf011ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_011");
     }
 
     @Test

@@ -334,8 +334,8 @@ public class ManagementTest {
     }
 
     @Test
-    public void aTaskIsUpdatedOnAServerOf010() throws Exception {
-        try (Nodes old = new Nodes("XCRON_TEST_SERVER_010", FOLDER.newFolder(), 1)) {
+    public void aTaskIsUpdatedOnAServerOf011() throws Exception {
+        try (Nodes old = new Nodes("XCRON_TEST_SERVER_011", FOLDER.newFolder(), 1)) {
             XCronClient oldClient = XCronClient.create(old.options().callbackUrl("http://shop.test").build());
 
             oldClient.schedule(cron("old").title("before").build());
