@@ -19,12 +19,7 @@ internal sealed class ClusterVersionTests
     public void Each_field_that_the_previous_release_lacks_has_a_gate()
     {
         var release = ReleasedFields.OfFloor;
-        string[] gated =
-        [
-            "ResumeTask.unresolved_ms", "UpdateTask.former_ms", "ClaimRun.unresolved_ms", "ClaimRun.expired_until_ms",
-            "TaskRecordMessage.unresolved_times", "UnresolvedTimesMessage.numbers",
-            "ReportIncident.finding", "Incident.finding",
-        ];
+        string[] gated = [];
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes
             .SelectMany(static message => message.Fields.InFieldNumberOrder());

@@ -34,17 +34,20 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.11.</summary>
     V011 = 8,
+
+    /// <summary>xcron 0.12.</summary>
+    V012 = 9,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V011;
+    public const ClusterVersion Newest = ClusterVersion.V012;
 
     /// <summary>
     /// The version of the previous release. Below it, a node only replays the log and raises the version.
     /// </summary>
-    public const ClusterVersion Floor = ClusterVersion.V09;
+    public const ClusterVersion Floor = ClusterVersion.V011;
 
     /// <summary>Every log begins with the oldest version.</summary>
     public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
@@ -63,6 +66,7 @@ internal static class ClusterVersions
         ClusterVersion.V08 => "0.8",
         ClusterVersion.V09 => "0.9",
         ClusterVersion.V011 => "0.11",
+        ClusterVersion.V012 => "0.12",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

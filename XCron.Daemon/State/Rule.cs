@@ -305,4 +305,10 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>The history has rows for failed attempts. Earlier releases take such a row for damage.</summary>
     public static Rule AttemptsInHistory => new(ClusterVersion.V011);
+
+    /// <summary>
+    /// A run counts the attempts that have lost contact with its service, and its next attempt waits until the service
+    /// must have finished. This includes the attempt of a node that has died. New tasks get longer default timeouts.
+    /// </summary>
+    public static Rule LostContact => new(ClusterVersion.V012);
 }

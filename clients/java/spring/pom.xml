@@ -6,7 +6,7 @@
 
   <groupId>xcron</groupId>
   <artifactId>xcron-spring</artifactId>
-  <version>0.11.0</version>
+  <version>0.12.0</version>
   <name>xcron for Spring</name>
   <description>Turns annotated methods of Spring beans into tasks of xcron.</description>
 
