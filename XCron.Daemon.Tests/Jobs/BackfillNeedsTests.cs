@@ -94,7 +94,7 @@ internal sealed class BackfillNeedsTests : IDisposable
     }
 
     [Test]
-    public async Task Before_the_switch_of_the_version_the_log_holds_nothing_back()
+    public async Task A_log_from_before_0_11_holds_nothing_back()
     {
         using var world = new JobWorld(ClusterVersion.V09) { Respond = JobWorld.Always(HttpStatusCode.BadGateway) };
         await world.CreateAsync("night", "0 4 * * *", Watched);

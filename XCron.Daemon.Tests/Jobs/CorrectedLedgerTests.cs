@@ -1,7 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing.Claiming;
-using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
@@ -124,12 +123,11 @@ internal sealed class CorrectedLedgerTests : IDisposable
         Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(JobWorld.StartMs + 30_000));
     }
 
-    /// <summary>Here the later time was the right one. The second case shows the former rule.</summary>
-    [TestCase(ClusterVersion.V011, ExpectedResult = "job 120 skipped, job 360 skipped")]
-    [TestCase(ClusterVersion.V09, ExpectedResult = "")]
-    public async Task<string> A_clock_that_is_set_back_keeps_the_times_of_a_former_schedule(ClusterVersion version)
+    /// <summary>Here the later time was the right one.</summary>
+    [Test]
+    public async Task A_clock_that_is_set_back_keeps_the_times_of_a_former_schedule()
     {
-        using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
         await world.CreateAsync("job", "2,6 * * * *", """ "timezone": "UTC", "done_within": 5, "paused": true """);
         world.Clock.Set(JobWorld.StartMs + 600_000);
         await world.PassAsync(1);
@@ -138,7 +136,7 @@ internal sealed class CorrectedLedgerTests : IDisposable
 
         await CorrectAsync(world);
 
-        return await world.OutstandingAsync();
+        Assert.That(await world.OutstandingAsync(), Is.EqualTo("job 120 skipped, job 360 skipped"));
     }
 
     private Task JumpAsync()

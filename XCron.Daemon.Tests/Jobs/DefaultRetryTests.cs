@@ -1,5 +1,4 @@
 using System.Net;
-using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Jobs.DayWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -13,10 +12,10 @@ internal sealed class DefaultRetryTests : IDisposable
     private const string Utc = """ "timezone": "UTC" """;
     private const string Job = """{"name": "job"}""";
 
-    private JobWorld _world = Failing(ClusterVersions.Newest);
+    private JobWorld _world = Failing();
 
     [SetUp]
-    public void SetUp() => Renew(ClusterVersions.Newest);
+    public void SetUp() => Renew();
 
     public void Dispose() => _world.Dispose();
 
@@ -244,26 +243,12 @@ internal sealed class DefaultRetryTests : IDisposable
         Assert.That(await _world.FindingsAsync(), Is.Empty);
     }
 
-    [Test]
-    public async Task Before_the_switch_a_periodic_run_has_five_attempts_and_a_pause_does_not_hold_them()
-    {
-        Renew(ClusterVersions.Floor);
-        await CreateAsync(Nightly);
-        await _world.PassAsync(61);
+    private static JobWorld Failing() => new() { Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable) };
 
-        await _world.DoAsync("pauseTask", Job);
-        await PassMinutesAsync(2);
-
-        Assert.That((await _world.StatusesAsync("job"), _world.Calls.Count), Is.EqualTo(("failed", 5)));
-    }
-
-    private static JobWorld Failing(ClusterVersion version) =>
-        new(version) { Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable) };
-
-    private void Renew(ClusterVersion version)
+    private void Renew()
     {
         _world.Dispose();
-        _world = Failing(version);
+        _world = Failing();
     }
 
     private async Task CreateAsync(string format, string options = "") =>

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Jobs.DayWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -48,14 +47,15 @@ internal sealed class DefaultsTests
     }
 
     [Test]
-    public async Task A_task_of_the_previous_release_is_found_by_a_repeat_and_an_apply_gives_it_the_new_defaults()
+    public async Task A_task_with_the_defaults_of_0_10_is_found_by_a_repeat_and_an_apply_gives_it_the_new_ones()
     {
-        using var world = new JobWorld(ClusterVersions.Floor);
+        using var world = new JobWorld();
         string[] tasks = [JobWorld.TaskOf("job", "0 1 * * *"), JobWorld.TaskOf("long", "0 1 * * *", LongJob)];
         await world.DoAsync("apply", SetOf(tasks));
+        const string Former = """ "retry": {"max_attempts": 5}, "callback": {"timeout": 30} """;
+        await world.DoAsync("updateTask", $$"""{"name": "job", {{Former}} }""");
+        await world.DoAsync("updateTask", $$"""{"name": "long", {{Former}}, "async": {"must_report": false} }""");
         var before = await OptionsAsync(world);
-        await world.RaiseToAsync(ClusterVersions.Newest);
-        await world.StepAsync();
 
         foreach (var task in tasks)
             Assert.That((await world.DoAsync("createTask", task)).GetProperty("existing").GetBoolean());
@@ -71,17 +71,6 @@ internal sealed class DefaultsTests
             Assert.That((string?)after["next_run_time"], Is.EqualTo((string?)before["next_run_time"]));
             Assert.That((bool)(await OptionsAsync(world, "long"))["async"]!["must_report"]!, Is.False);
         }
-    }
-
-    [TestCase(""" "retry": {"for": "2h"} """)]
-    [TestCase(""" "only_latest": true """)]
-    public async Task What_the_previous_release_cannot_store_waits_for_the_switch(string options)
-    {
-        using var world = new JobWorld(ClusterVersions.Floor);
-
-        var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", "0 1 * * *", options));
-
-        Assert.That(answer.Reason, Is.EqualTo("upgrade_pending"));
     }
 
     [Test]
@@ -140,7 +129,7 @@ internal sealed class DefaultsTests
     [TestCase("0 9 * * *", "", false)]
     public async Task A_calendar_that_drops_a_month_needs_day_off(string format, string options, bool isRefused)
     {
-        using var world = await WithCalendarAsync(ClusterVersions.Newest);
+        using var world = await WithCalendarAsync();
 
         var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", format, WithCalendar + options));
 
@@ -150,11 +139,12 @@ internal sealed class DefaultsTests
     [Test]
     public async Task A_stored_task_keeps_a_calendar_that_drops_a_month_until_its_days_change()
     {
-        // Before the switch, the skip is accepted and not stored, as by the previous release.
-        using var world = await WithCalendarAsync(ClusterVersions.Floor);
-        await world.DoAsync("apply", SetOf(JobWorld.TaskOf("job", Payroll, WithCalendar + """, "day_off": "skip" """)));
-        await world.RaiseToAsync(ClusterVersions.Newest);
-        await world.StepAsync();
+        // Releases before 0.11 did not store the skip, so their exports lack it.
+        using var old = await WithCalendarAsync();
+        await old.DoAsync("apply", SetOf(JobWorld.TaskOf("job", Payroll, WithCalendar + """, "day_off": "skip" """)));
+        var export = (await old.BackupAsync("export")).Replace(",\"day_off\":\"skip\"", "");
+        using var world = await WithCalendarAsync();
+        await world.DoAsync("import?paused=false", export);
         Assert.That((await OptionsAsync(world))["day_off"], Is.Null);
 
         await world.CreateAsync("job", Payroll, WithCalendar);
@@ -190,7 +180,7 @@ internal sealed class DefaultsTests
     {
         var bare = RandomTask(new Random(seed), out var runsRarely);
         var written = WithDefaults(bare, runsRarely);
-        using var first = await WithCalendarAsync(ClusterVersions.Newest);
+        using var first = await WithCalendarAsync();
         await first.DoAsync("createTask", written.ToJsonString());
         var expected = await DefinitionAsync(first);
         var line = (await first.BackupAsync("export")).Split('\n').Single(static one => one.Contains("\"task\":"));
@@ -199,7 +189,7 @@ internal sealed class DefaultsTests
         {
             foreach (var (way, calls) in WaysIn(task, line))
             {
-                using var world = await WithCalendarAsync(ClusterVersions.Newest);
+                using var world = await WithCalendarAsync();
                 foreach (var (call, body) in calls)
                     await world.DoAsync(call, body);
 
@@ -232,7 +222,7 @@ internal sealed class DefaultsTests
         update["callback"]!.AsObject().TryAdd("timeout", null);
         yield return ("update", [("createTask", other), ("updateTask", update.ToJsonString())]);
 
-        // An export of the previous release has no must_report if it is false, so a line must write it.
+        // An export of 0.10 has no must_report if it is false, so a line must write it.
         var imported = JsonNode.Parse(line)!;
         imported["task"] = task.DeepClone();
         if (task["async"] is null || task["async"]!["must_report"] is not null)
@@ -335,9 +325,9 @@ internal sealed class DefaultsTests
     private static async Task<JsonObject> OptionsAsync(JobWorld world, string name = "job") =>
         JsonObject.Create(await world.GetAsync($"queryTask?name={name}"))!;
 
-    private static async Task<JobWorld> WithCalendarAsync(ClusterVersion version)
+    private static async Task<JobWorld> WithCalendarAsync()
     {
-        var world = new JobWorld(version);
+        var world = new JobWorld();
         await world.DoAsync("setCalendar", """{"name": "work"}""");
         await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
         return world;

@@ -44,19 +44,16 @@ internal sealed class DismissedRetryTests : IDisposable
     }
 
     [Test]
-    public async Task A_dismissal_needs_a_second_command_only_before_the_switch([Values] bool isUpgraded)
+    public async Task One_command_dismisses_a_run_and_ends_its_failure()
     {
-        using var world = new JobWorld(isUpgraded ? ClusterVersions.Newest : ClusterVersions.Floor)
-        {
-            Respond = JobWorld.Always(HttpStatusCode.InternalServerError),
-        };
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
         await world.CreateAsync("pay", "1 8 * * *", $"\"timezone\": \"UTC\", {InOrder}");
         await world.PassAsync(82);
         var length = world.LogLength;
 
         await world.PostAsync("dismissRun", $$"""{"name": "pay", "scheduled_time": "{{world.Calls[0].Time}}"}""");
 
-        Assert.That(world.LogLength - length, Is.EqualTo(isUpgraded ? 1 : 2));
+        Assert.That(world.LogLength - length, Is.EqualTo(1));
         Assert.That(world.Tasks.FindByName("pay")!.HasFailed, Is.False);
     }
 

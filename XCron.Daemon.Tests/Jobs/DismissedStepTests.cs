@@ -87,9 +87,9 @@ internal sealed class DismissedStepTests
     }
 
     [Test]
-    public async Task Before_the_switch_the_next_step_owes_nothing()
+    public async Task In_a_log_from_before_0_11_the_next_step_owes_nothing()
     {
-        using var world = await ChainAsync(ClusterVersions.Floor);
+        using var world = await ChainAsync(ClusterVersion.V09);
         await world.PassHoursAsync(1);
 
         await CallAsync(world, "dismissRun", "b", FirstDay);

@@ -68,7 +68,7 @@ internal sealed class KeptFailureTests : IDisposable
     }
 
     [Test]
-    public async Task Until_the_cluster_has_the_new_version_only_the_latest_hundred_are_named()
+    public async Task In_a_log_from_before_0_11_only_the_latest_hundred_are_named()
     {
         using var old = new JobWorld(ClusterVersion.V09) { Respond = _world.Respond };
         await FailManyAsync(old, "order/{0}", 120);

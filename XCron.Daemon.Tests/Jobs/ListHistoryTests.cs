@@ -101,7 +101,7 @@ internal sealed class ListHistoryTests : IDisposable
     }
 
     [Test]
-    public async Task Until_the_switch_no_attempt_gets_a_row_which_the_previous_release_could_not_read()
+    public async Task A_log_from_before_0_11_gives_no_attempt_a_row()
     {
         using var old = new ListHistoryTests(ClusterVersion.V09);
 

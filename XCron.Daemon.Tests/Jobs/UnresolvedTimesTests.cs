@@ -233,13 +233,15 @@ internal sealed class UnresolvedTimesTests : IDisposable
     }
 
     [Test]
-    public async Task Nothing_is_stored_before_the_switch_but_an_open_failure_counts_after_it()
+    public async Task A_log_from_before_0_11_stores_nothing_but_an_open_failure_counts_after_the_raise()
     {
         _world.Dispose();
-        _world = NewWorld(ClusterVersions.Floor);
+        _world = NewWorld(ClusterVersion.V09);
         await _world.CreateAsync("job", Daily, Plain);
+        await RunAsync(day: 0, failing: "job");
+        await RunAsync(day: 1);
         await RunAsync(day: 2, failing: "job");
-        Assert.That(await _world.BackupAsync(), Does.Contain("\"version\":5").And.Not.Contain("unresolved_times"));
+        Assert.That(await _world.BackupAsync(), Does.Not.Contain("unresolved_times"));
 
         await _world.RaiseToAsync(ClusterVersions.Newest);
         await RunAsync(day: 4);

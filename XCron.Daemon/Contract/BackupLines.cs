@@ -13,9 +13,6 @@ internal static class BackupLines
     /// <summary>Raise this when a release writes something that the release before it cannot read.</summary>
     public const int Version = 6;
 
-    /// <summary>What a cluster writes during a rolling upgrade, so that the previous release can restore it.</summary>
-    public const int FloorVersion = 5;
-
     public const string FirstKey = "format";
     public const string LastKey = "end";
 

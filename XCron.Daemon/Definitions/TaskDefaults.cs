@@ -4,7 +4,6 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.Text;
-using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Definitions;
@@ -66,23 +65,18 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
     /// <summary>Completes the fields of a create or an update. Returns the error, or null.</summary>
     public ApiError? Fill(ref TaskDraft task, ClusterVersion version)
     {
-        // A node of 0.10 would fill in other values, and then take a repeated create for a different task. The
-        // exception is the retry of a one-time task, which it does not compare.
-        var isUpgraded = version.Has(Rule.SafeDefaults);
         var isPeriodic = task.Type == TaskType.Periodic;
-        if (isUpgraded && isPeriodic && LeavesOut(in task, TaskFields.Timeout))
+        if (isPeriodic && LeavesOut(in task, TaskFields.Timeout))
         {
             var hasOwnLimit = task.IsSet(TaskFields.JobTimeout) || task.IsSet(TaskFields.Queue);
             var format = FormatOfChain(_formats.Of(task.Bytes(TaskFields.Format)));
             task.Set(TaskFields.Timeout, hasOwnLimit ? TaskFields.Timeout.Default : RememberedTimeoutMsOf(format));
         }
 
-        if (isUpgraded && task.IsSet(TaskFields.JobTimeout) && LeavesOut(in task, TaskFields.MustReport))
+        if (task.IsSet(TaskFields.JobTimeout) && LeavesOut(in task, TaskFields.MustReport))
             task.Set(TaskFields.MustReport, JudgesResponse(in task) ? 0 : 1);
 
-        var periodicRetryForMs = isUpgraded ? PeriodicRetryForMs : 0;
-        return RetryOptions.Complete(ref task, isPeriodic ? periodicRetryForMs : oneTimeRetryForMs)
-            ?? (isUpgraded || !isPeriodic ? null : FitPreviousRelease(ref task));
+        return RetryOptions.Complete(ref task, isPeriodic ? PeriodicRetryForMs : oneTimeRetryForMs);
     }
 
     /// <summary>The timeout of a periodic task that has none.</summary>
@@ -100,22 +94,6 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
 
     private static bool JudgesResponse(in TaskDraft task) =>
         task.IsSet(TaskFields.Expect) || task.IsSet(TaskFields.OkStatus);
-
-    /// <summary>Keeps out of the log what a node of 0.10 does not understand.</summary>
-    private static ApiError? FitPreviousRelease(ref TaskDraft task)
-    {
-        if (TaskCalendar.HasChosenSkip(in task))
-            task.Set(TaskFields.DayOff, (long)DayOff.Skip);
-        if (task.IsSet(TaskFields.RetryFor))
-            return NeedsUpgrade(TaskRefusals.PeriodicRetryFor);
-        var isOnlyLatestAlone = task.IsSet(TaskFields.OnlyLatest) && !task.IsSet(TaskFields.DoneWithin);
-        return isOnlyLatestAlone ? NeedsUpgrade(TaskRefusals.OnlyLatestAlone) : null;
-
-        static ApiError NeedsUpgrade(Wording what) => new(
-            ApiCode.Conflict,
-            NodeRefusals.UpgradePending(what, Rule.SafeDefaults.Since.Name(), NodeRefusals.NotSwitched),
-            ApiReason.UpgradePending);
-    }
 
     private long RememberedTimeoutMsOf(string format)
     {

@@ -1,5 +1,4 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -19,7 +18,7 @@ internal static class MissedPlanner
         ClaimRun claim, TaskRecord task, ISchedule? schedule, ITaskReader tasks, long nowMs)
     {
         var skipsQueued = claim.Action == ClaimAction.SkipQueued;
-        if ((claim.Missed == 0 && !skipsQueued) || !IsMissed(task, claim.Reason, tasks.Version))
+        if ((claim.Missed == 0 && !skipsQueued) || !IsMissed(task, claim.Reason))
             return [];
 
         // A replan skips one time, which the calendar has moved into the past.
@@ -36,15 +35,15 @@ internal static class MissedPlanner
     /// The missed times among those that a resume skips. There are some only if a restore or the service has paused
     /// the task.
     /// </summary>
-    public static IEnumerable<long> OfResume(ResumeTask resume, TaskRecord task, DueTimes due, ClusterVersion version)
+    public static IEnumerable<long> OfResume(ResumeTask resume, TaskRecord task, DueTimes due)
     {
-        if (task.IsPausedByPerson || !IsMissed(task, SkipReason.Misfire, version))
+        if (task.IsPausedByPerson || !IsMissed(task, SkipReason.Misfire))
             return [];
         return UpTo(resume.Skipped.LastMs, task, due).Where(timeMs => !IsPastDeadline(task, timeMs, resume.NowMs));
     }
 
     /// <summary>A claim that starts a run has no reason. It skips the earlier times, which that run replaces.</summary>
-    private static bool IsMissed(TaskRecord task, SkipReason reason, ClusterVersion version)
+    private static bool IsMissed(TaskRecord task, SkipReason reason)
     {
         var isUnwanted = reason switch
         {
@@ -53,7 +52,7 @@ internal static class MissedPlanner
             SkipReason.Overlap => task.Definition.Overlap != Overlap.Skip,
             _ => reason == SkipReason.Calendar,
         };
-        return isUnwanted && version.Has(Rule.UnresolvedTimes) && UnresolvedRules.AreNotedBy(task, first: task);
+        return isUnwanted && UnresolvedRules.AreNotedBy(task, first: task);
     }
 
     /// <summary>The due times from the task's next one to the last skipped one, as many as a task keeps.</summary>

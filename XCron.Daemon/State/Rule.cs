@@ -253,12 +253,6 @@ internal readonly record struct Rule(ClusterVersion Since)
     public static Rule OnlySuccessesRepair => new(ClusterVersion.V09);
 
     /// <summary>
-    /// Periodic tasks can have <c>retry.for</c>, and their runs store since when they fail. A task can store
-    /// <c>only_latest</c> without <c>done_within</c>, and an explicit <c>"day_off": "skip"</c>.
-    /// </summary>
-    public static Rule SafeDefaults => new(ClusterVersion.V011);
-
-    /// <summary>
     /// For every task, a pause holds the retries, and a dismissal ends them. A resume gives each held run another
     /// attempt. Before, only <c>in_order</c> and <c>retry.for</c> let a person stop retries.
     /// </summary>
@@ -279,9 +273,6 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule DismissalsEndFailures => new(ClusterVersion.V011);
 
-    /// <summary>The correction of a clock drops a debt only if the schedule will bring its time again.</summary>
-    public static Rule FormerDebtsStay => new(ClusterVersion.V011);
-
     /// <summary>A step of a backfill waits for the tasks that it needs.</summary>
     public static Rule BackfillsWaitForNeeds => new(ClusterVersion.V011);
 
@@ -290,9 +281,6 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// one team pushed out those of another.
     /// </summary>
     public static Rule SharedDroppedFailures => new(ClusterVersion.V011);
-
-    /// <summary>The incident of a node, a calendar or the memory stores its values, and not only a text.</summary>
-    public static Rule FindingsInIncidents => new(ClusterVersion.V011);
 
     /// <summary>The journal has an entry when a service pauses its task with HTTP 410.</summary>
     public static Rule PausesByServicesInJournal => new(ClusterVersion.V011);

@@ -4,7 +4,6 @@ using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
@@ -20,11 +19,17 @@ internal sealed class ReconcilerTests : IDisposable
 {
     private static readonly NodeId Other = new(99);
 
-    private JobWorld _world = null!;
-    private SetCluster _cluster = null!;
-    private Reconciler _reconciler = null!;
+    private readonly JobWorld _world = new();
+    private readonly SetCluster _cluster;
+    private readonly Reconciler _reconciler;
 
-    public ReconcilerTests() => Start(ClusterVersions.Newest);
+    public ReconcilerTests()
+    {
+        _world.Log.Apply(TaskCommands.EncodeAlert(new() { NodeId = _world.Self.Node.Value, Configured = { 1 } }));
+        _cluster = new(_world.Self.Node);
+        _cluster.Members = [.. _cluster.Members, SetCluster.Member(Other, "b:1")];
+        _reconciler = new(_world.Parts.Problems, _world.Replica, _world.Self, new AlertOptions());
+    }
 
     private Finding? Open => _world.Tasks.OpenIncidents.SingleOrDefault(static one => !one.IsByApplier())?.ToFinding();
 
@@ -133,10 +138,8 @@ internal sealed class ReconcilerTests : IDisposable
     }
 
     [Test]
-    public async Task The_open_incidents_of_the_previous_release_are_not_sent_again_and_get_their_all_clears()
+    public async Task The_open_incidents_that_0_10_has_stored_are_not_sent_again_and_get_their_all_clears()
     {
-        _world.Dispose();
-        Start(ClusterVersions.Floor);
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-10"}""");
         await _world.CreateAsync("pay", "0 9 1 1 *", """ "calendar": "cn", "day_off": "skip" """);
         var self = _world.Self.Node.Value;
@@ -154,8 +157,6 @@ internal sealed class ReconcilerTests : IDisposable
         var reported = _world.Tasks.Alerts.Incidents.ToArray();
 
         await TurnForMinutesAsync();
-        await _world.RaiseToAsync(ClusterVersions.Newest);
-        await TurnForMinutesAsync();
         Assert.That(_world.Tasks.Alerts.Incidents, Is.EqualTo(reported));
 
         SetOwn(static own => own);
@@ -165,27 +166,15 @@ internal sealed class ReconcilerTests : IDisposable
         Assert.That(_world.Tasks.Alerts.Incidents.Count(AlertMessage.IsOver), Is.EqualTo(reported.Length));
     }
 
-    [TestCase(ClusterVersions.Floor, ExpectedResult = null)]
-    [TestCase(ClusterVersions.Newest, ExpectedResult = 7.0)]
-    public async Task<double?> An_incident_stores_its_numbers_only_after_the_upgrade(ClusterVersion version)
+    [Test]
+    public async Task An_incident_stores_its_numbers()
     {
-        _world.Dispose();
-        Start(version);
         SetOwn(static own => own.WithFreeDisk(7));
 
         var alert = await OpenAfterMinutesAsync();
 
         Assert.That(alert!.Detail, Is.EqualTo("7 % are free"));
-        return alert.Percent;
-    }
-
-    private void Start(ClusterVersion version)
-    {
-        _world = new(version);
-        _world.Log.Apply(TaskCommands.EncodeAlert(new() { NodeId = _world.Self.Node.Value, Configured = { 1 } }));
-        _cluster = new(_world.Self.Node);
-        _cluster.Members = [.. _cluster.Members, SetCluster.Member(Other, "b:1")];
-        _reconciler = new(_world.Parts.Problems, _world.Replica, _world.Self, new AlertOptions());
+        Assert.That(alert.Percent, Is.EqualTo(7));
     }
 
     private void SetOwn(Func<MemberFigures, MemberFigures> change) =>

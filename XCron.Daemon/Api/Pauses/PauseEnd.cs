@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -50,7 +50,7 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
                 try
                 {
                     if (task.HeldAfterDismissal is { } run)
-                        await DismissalWriter.ProposeAsync(state, DismissalOf(task, run, nowMs));
+                        await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(DismissalOf(task, run, nowMs)));
                     else if (task.Pause is { UntilMs: > 0 } pause && pause.UntilMs <= nowMs)
                         batch.Steps.Add(new TaskCommand { Resume = TaskResume.Make(task, state, settings).Command });
                 }

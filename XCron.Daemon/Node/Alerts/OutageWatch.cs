@@ -147,7 +147,7 @@ internal sealed class OutageWatch(
     private async Task<bool> TryReportAsync(Finding outage)
     {
         var key = StoredFindings.KeyOf(outage, share: "");
-        var report = StoredFindings.EncodeReport(outage, key, share: "", tasks.Version, NowMs);
+        var report = StoredFindings.EncodeReport(outage, key, share: "", NowMs);
         return IsReported(outage) || await replica.ProposeAsync(report) is ProposeOutcome.Applied;
     }
 

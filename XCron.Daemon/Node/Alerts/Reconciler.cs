@@ -195,7 +195,7 @@ internal sealed class Reconciler
         if (change.Step is Step.Begin or Step.Update or Step.Replace)
         {
             await _replica.ProposeAsync(
-                StoredFindings.EncodeReport(change.Found, change.Key, change.Share, Tasks.Version, _scope.NowMs));
+                StoredFindings.EncodeReport(change.Found, change.Key, change.Share, _scope.NowMs));
         }
     }
 

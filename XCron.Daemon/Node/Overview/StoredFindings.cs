@@ -60,7 +60,7 @@ internal static class StoredFindings
     public static string ShareOf(ulong address) => $"{address:x16}";
 
     /// <summary>The command that begins an incident, or gives it a new detail.</summary>
-    public static byte[] EncodeReport(Finding found, IncidentKey key, string share, ClusterVersion version, long nowMs)
+    public static byte[] EncodeReport(Finding found, IncidentKey key, string share, long nowMs)
     {
         var json = JsonOf(found with { Since = found.Since ?? new Moment(nowMs), Tasks = found.Tasks?.Take(MaxTasks) });
         var hasOwnKind = key.Kind != IncidentKind.Finding;
@@ -71,7 +71,7 @@ internal static class StoredFindings
             NowMs = nowMs,
             Host = hasOwnKind ? found.Name ?? "" : share,
             Detail = hasOwnKind ? found.Detail ?? "" : json,
-            Finding = hasOwnKind && version.Has(Rule.FindingsInIncidents) ? json : "",
+            Finding = hasOwnKind ? json : "",
         });
     }
 

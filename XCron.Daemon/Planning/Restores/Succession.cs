@@ -61,8 +61,7 @@ internal sealed class Succession
             }
         }
 
-        if (version.Has(Rule.UnresolvedTimes))
-            replaced = UnresolvedRules.Carry(stored, replaced, first: steps[^1]);
+        replaced = UnresolvedRules.Carry(stored, replaced, first: steps[^1]);
         _replacedAccount = new TaskAccount(DebtRules.Carry(replaced, _version), failureLog);
         _replacedTimes = [.. _replacedAccount.Times.Select(_replacedAccount.At)];
         _dueTimesOf = dueTimesOf;

@@ -30,8 +30,6 @@ internal static class ActionRefusals
         "{0} 依赖 {1}，但任务链中它们所在的分支互相依赖，而补跑是逐个分支发送的。请改用 @after 连接这些任务",
         task, needed);
 
-    public static readonly Wording BackfillWithNeeds = new("a backfill of a task with needs", "补跑有依赖的任务");
-
     public static readonly Wording NotPaused = new("the task is not paused", "任务没有暂停");
 
     public static readonly Wording NothingToDismiss = new(

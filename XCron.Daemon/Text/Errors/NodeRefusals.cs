@@ -138,10 +138,6 @@ internal static class NodeRefusals
         "此节点在等待其他节点升级⟦（{0}）⟧，没有写入任何内容",
         obstacle);
 
-    public static readonly Wording NotSwitched = new(
-        "the cluster has not switched to it yet; xcron node list shows the version of each node",
-        "集群尚未切换版本，请查看各节点的版本");
-
     public static Wording UpgradePending(object? what, object? version, object? obstacle) => new(
         "{0} needs xcron {1} on every node, but {2}",
         "{0}要求所有节点都已升级到 xcron {1}⟦（{2}）⟧",

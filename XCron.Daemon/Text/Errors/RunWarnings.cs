@@ -202,12 +202,6 @@ internal static class RunWarnings
         "An attempt is in progress, and may still do the work. No further attempt follows.",
         "有一次尝试正在进行，仍可能完成工作。之后不再尝试。");
 
-    public static Wording StillOpen(object? run) => new(
-        "Run {0} is still open, and until all nodes are upgraded, xcron will still send or retry it. To stop that, "
-        + "cancel the run.",
-        "执行 {0} 尚未结束，在所有节点升级完成之前，仍会发送或重试。要阻止它，请取消执行。",
-        run);
-
     public static readonly Wording FutureNotDismissed = new(
         "The task has no done_within, so future runs are not dismissed.",
         "任务没有完成时限，将来的执行不会被忽略。");

@@ -27,9 +27,6 @@ internal static class TaskRefusals
     public static Wording NotForOneTime(object? path, object? why) =>
         new("«{0}» is given, but a one-time task {1}; leave it out", "一次性任务{1}，请清除 «{0}»", path, why);
 
-    public static readonly Wording OnlyLatestAlone =
-        Wording.Marked("«only_latest» without «done_within»", "不带 «done_within» 的 «only_latest» ");
-
     public static readonly Wording FollowerHasDoneWithin = Wording.Marked(
         "a task with @after has the «done_within» of its chain; set it on the first task of the chain",
         "后续任务沿用任务链的 «done_within»，请在第一个任务上设置");
@@ -130,9 +127,6 @@ internal static class TaskRefusals
         + "so leave one of them out",
         "«retry.for» 不能与 «{0}» 同时设置：前者由 xcron 自行决定尝试次数和间隔",
         path);
-
-    public static readonly Wording PeriodicRetryFor =
-        Wording.Marked("«retry.for» in a periodic task", "周期任务的 «retry.for» ");
 
     public static Wording NameHasRun(object? task) => new(
         "«name» belongs to task {0}, which has finished, so nothing would run. For another run, send "

@@ -9,7 +9,6 @@ using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
-using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -188,10 +187,6 @@ internal sealed class FileImport(
             report.CountFinished();
         if (content.Item is not { } item)
             return content.Error;
-        if (item.Task?.UnresolvedTimes is not null
-            && await state.RefuseUntilUpgradedAsync(Rule.UnresolvedTimes, Wording.Same("unresolved_times"), default)
-                is { } pending)
-            return pending;
         item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
             return _batch.Needs.Keep(content, line);

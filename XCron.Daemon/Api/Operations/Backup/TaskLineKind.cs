@@ -191,7 +191,7 @@ internal sealed class TaskLineKind : ILineKind
         if (read is { Record.Ledger: null, Debts.Count: > 0 })
             return LineContent.Of(ApiError.BadRequest(ImportRefusals.DebtsWithoutLedger));
 
-        // This refuses what no version allows. FileImport asks whether the version in force allows the rest.
+        // This refuses what no version allows.
         read.Pack();
         var droppedWarning = RestoredTask.DropUnused(read.Record);
         if (RestoredTask.Refusal(read.Record, ClusterVersions.Newest) is { } refusal)

@@ -89,11 +89,11 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         if (!request.IsDryRun)
             caller.Audit?.AddTask(request.Key, state.Tasks);
         request.Language = caller.Audience.Language;
-        return await _change.RunAsync(() => TryAsync(request, caller.Aborted), caller.Aborted);
+        return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
     }
 
     /// <summary>Returns null if the chain has changed before the command was applied.</summary>
-    private async Task<ApiResult<BackfillResponse>?> TryAsync(Request request, CancellationToken aborted)
+    private async Task<ApiResult<BackfillResponse>?> TryAsync(Request request)
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
@@ -101,7 +101,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
             return await CancelAsync(request, task);
 
         var known = task.Backfill?.All.LastOrDefault(stored => IsRepeatedBy(request, stored));
-        return await (known is null ? StartAsync(request, task, aborted) : ContinueAsync(request, task, known));
+        return await (known is null ? StartAsync(request, task) : ContinueAsync(request, task, known));
     }
 
     /// <summary>Whether the request asks for a backfill that the task already has.</summary>
@@ -118,15 +118,11 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         return stored.Times.Count > 0;
     }
 
-    private async Task<ApiResult<BackfillResponse>?> StartAsync(
-        Request request, TaskRecord task, CancellationToken aborted)
+    private async Task<ApiResult<BackfillResponse>?> StartAsync(Request request, TaskRecord task)
     {
         var planner = new BackfillPlanner(state, task, request.SinceMs, request.UntilMs, request.Again);
         if (planner.Plan(request.Plan?.FirstSequence, out var backfill) is { } error)
             return error;
-        if (planner.HasNeeds && await state.RefuseUntilUpgradedAsync(
-                Rule.BackfillsWaitForNeeds, ActionRefusals.BackfillWithNeeds, aborted) is { } pending)
-            return pending;
         var response = ResponseOf(request, task, backfill) with { Warnings = planner.Warnings };
         var isAllLeftOut = backfill.Times.Count == 0;
         if (isAllLeftOut)

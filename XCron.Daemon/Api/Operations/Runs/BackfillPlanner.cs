@@ -41,8 +41,6 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     public IReadOnlyList<Wording> Warnings => _warnings;
 
-    public bool HasNeeds => _steps.Exists(static step => step.Task.Definition.Needs.Length > 0);
-
     /// <summary>The revisions on which the plan rests. The log refuses the backfill if a task has changed.</summary>
     public IEnumerable<ExpectedTask> Expected =>
         Tasks.Select(static one => new ExpectedTask { TaskId = one.Id.Value, Revision = one.Revision });

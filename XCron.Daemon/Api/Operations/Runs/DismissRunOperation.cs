@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
@@ -211,7 +212,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         }
         else
         {
-            var outcome = await DismissalWriter.ProposeAsync(state, plan.Command);
+            var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(plan.Command));
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
                 return null;
             if (state.ErrorOf(outcome, request.Key) is { } error)

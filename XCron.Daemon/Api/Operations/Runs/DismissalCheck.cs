@@ -39,11 +39,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>Whether the task's own schedule has yet to start a dismissed time.</summary>
     private bool IsStillDue => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs);
 
-    private bool EndsRetries => _task.RetriesForTime || state.Tasks.Version.Has(Rule.RetriesObeyPeople);
-
     /// <summary>For a task that is not in order. A dismissed time that has already come is not sent.</summary>
-    private bool IsStillSent =>
-        IsStillDue && (_lastMs > command.NowMs || !state.Tasks.Version.Has(Rule.RetriesObeyPeople));
+    private bool IsStillSent => IsStillDue && _lastMs > command.NowMs;
 
     /// <summary>Whether a dismissed time has yet to reach the task, from its schedule or an earlier step.</summary>
     private bool IsComing => IsStillDue || state.Tasks.Order.WithPredecessors(_task).Skip(1).Any(HasYetToPassOn);
@@ -214,13 +211,9 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     {
         // Only an attempt that has already gone out may still do work: that of a run that waits for no further attempt,
         // or a long job that a worker may have.
-        var open = _task.Runs.Where(run => account.IsOneTime || Covers(run.ScheduledMs)).ToList();
-        if (EndsRetries && open.Exists(static run => !run.HasAttemptToCome || run.MayBeAtWork))
+        var open = _task.Runs.Where(run => account.IsOneTime || Covers(run.ScheduledMs));
+        if (open.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork))
             return RunWarnings.MayStillWork;
-
-        var stillOpen = open.Find(run => run.State != RunState.Stopping && !(_isDoneInBackfill && run.IsOfBackfill));
-        if (!EndsRetries && stillOpen is not null)
-            return RunWarnings.StillOpen(RunId.Format(_task.Id, stillOpen.Sequence));
         if (_task.RetriesForTime)
             return null;
 

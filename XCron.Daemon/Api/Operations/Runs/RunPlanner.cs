@@ -92,7 +92,8 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
                 continue;
             }
 
-            var outcomes = await Task.WhenAll(some.Select(one => ProposeAsync(one.Verdict.Command!)));
+            var outcomes = await Task.WhenAll(
+                some.Select(async one => await state.Replica.ProposeAsync(one.Verdict.Command!.ToByteArray())));
 
             // An unknown outcome wins over a rejection, because its command may have been applied.
             ProposeOutcome? failed = null;
@@ -110,10 +111,6 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
 
         return null;
     }
-
-    private async Task<ProposeOutcome> ProposeAsync(TaskCommand command) => command.Dismiss is { } dismissal
-        ? await DismissalWriter.ProposeAsync(state, dismissal)
-        : await state.Replica.ProposeAsync(command.ToByteArray());
 
     /// <summary>Returns the times that have a command, for as many runs of each task as it has room for.</summary>
     private IEnumerable<(RepairItem Item, RepairVerdict Verdict)> FindCommands(IEnumerable<RepairItem> items)

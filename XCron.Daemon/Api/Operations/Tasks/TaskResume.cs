@@ -126,7 +126,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             resume.Plan = calendar?.Use(record.Plan!, missed.LastMs);
             resume.Owed = DebtPlanner.NamePassed(record, due, missed.LastMs, missed.LastMs);
             resume.Skipped = missed;
-            resume.UnresolvedMs.Add(MissedPlanner.OfResume(resume, record, due, state.Tasks.Version));
+            resume.UnresolvedMs.Add(MissedPlanner.OfResume(resume, record, due));
         }
 
         return new(resume, missed?.Count ?? 0, MayStart(record, state) ? runsNowMs : 0);

@@ -132,9 +132,6 @@ internal sealed class DueRewind(
     /// <summary>The debts that now lie in the future, and that the present schedule does not have.</summary>
     private long[] FindFormerTimes(TaskRecord record, long nowMs)
     {
-        if (!tasks.Version.Has(Rule.FormerDebtsStay))
-            return [];
-
         var due = _schedules.FindDueTimes(record, tasks.Calendars);
         return
         [
