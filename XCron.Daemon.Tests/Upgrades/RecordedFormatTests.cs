@@ -19,7 +19,7 @@ internal sealed class RecordedFormatTests : DaemonFixture
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     /// <summary>Fields that nodes only told each other, and never stored. Their numbers are reserved.</summary>
-    private static readonly string[] Retired = ["keysEmptiedBy", "proof"];
+    private static readonly string[] Retired = ["keysEmptiedBy", "proof", "pushesSnapshots"];
 
     private static IEnumerable<string> Messages => Files("messages-*.txt");
 

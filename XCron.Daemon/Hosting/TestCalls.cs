@@ -73,8 +73,7 @@ internal sealed class TestCalls(
         var request = new TestRequest
         {
             SharedSecret = peer.Secrets.Presented,
-            // The sender adds this header by itself, but a node of an older release does not.
-            Definition = TestMark.AddTo(definition).ToByteString(),
+            Definition = definition.ToByteString(),
             TaskId = NextId().Value,
         };
         try

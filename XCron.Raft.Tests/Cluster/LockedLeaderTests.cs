@@ -87,10 +87,10 @@ internal sealed class LockedLeaderTests
         Assert.That(_rules.Arrivals, Is.EqualTo(["4 at x:1, Invited"]));
     }
 
-    /// <param name="invited">What the member b:1 says that it is adding. Null: it is older than 0.10.</param>
+    /// <param name="invited">What the member b:1 says that it is adding. Null: it does not say.</param>
     /// <param name="cancellationToken">Ends the test.</param>
     [TestCase("x:1", ExpectedResult = 1)]
-    [TestCase(null, ExpectedResult = 1)]
+    [TestCase(null, ExpectedResult = 0)]
     [TestCase("y:1", ExpectedResult = 0)]
     public async Task<int> A_request_to_add_a_node_counts_only_if_a_member_confirms_it(
         string? invited, CancellationToken cancellationToken)

@@ -84,10 +84,6 @@ internal sealed class HandshakeTests
         Assert.That(Handshake.ForeignCallOf(hello, _host, new(Secret)), Is.Null);
     }
 
-    // This release does not read the flag. Without it, a follower of 0.10 would never ask a new leader for a push.
-    [Test]
-    public void A_node_says_that_it_pushes_snapshots() => Assert.That(Hello().PushesSnapshots);
-
     private Hello Hello() => Handshake.HelloOf(_host, Secret);
 
     private void AssertRefused(Hello? hello, NodeId to, string why)

@@ -45,10 +45,7 @@ internal sealed class AdmissionCheck(
     private async Task<bool> HasInvitedAsync(Member member, string host, CancellationToken cancellationToken)
     {
         var node = await dialer.TryProbeAsync(member.Address, raft.Self, options, time, cancellationToken);
-        if (node is null || node.NodeId != member.Id.Value)
-            return false;
-
-        // A member before 0.10 cannot say, and its calls must keep working during an upgrade.
-        return node.Invitations is null || node.Invitations.Hosts.Contains(host);
+        return node is { Invitations: { } invitations } && node.NodeId == member.Id.Value
+            && invitations.Hosts.Contains(host);
     }
 }

@@ -26,7 +26,6 @@ internal static class Handshake
         SharedSecret = secret,
         Epoch = host.Epoch,
         Process = host.ProcessTag,
-        PushesSnapshots = true, // a node of 0.10 asks for a push only if this is set
         Address = host.Origin?.Address ?? "",
         Moving = host.Origin is { IsMoving: true },
         Trusted = host.Origin is { IsTrusted: true },

@@ -6,7 +6,6 @@ namespace XCron.Daemon.Node.Callbacks;
 /// The header that tells a service that a callback is a test. No task can have it, because the API has always refused
 /// the headers X-Xcron-*. X-Xcron-Signature covers it like the others.
 /// </summary>
-/// <remarks>It is added to the definition, so that a node of an older release sends it too when it is asked.</remarks>
 internal static class TestMark
 {
     public const string Header = "X-Xcron-Test";
@@ -16,7 +15,7 @@ internal static class TestMark
         CallbackRequest.HasHeader(definition, Header)
         && response.Headers.NonValidated.TryGetValues(Header, out var values) && values.Contains("skipped");
 
-    /// <summary>Returns a copy with the header, or the definition itself if the asking node has added it.</summary>
+    /// <summary>Returns a copy with the header, or the definition itself if a node of 0.11 has added it.</summary>
     public static TaskDefinition AddTo(TaskDefinition definition) => CallbackRequest.HasHeader(definition, Header)
         ? definition
         : new TaskDefinition(definition) { Headers = { new Header { Name = Header, Value = "true" } } };

@@ -73,10 +73,7 @@ internal static class NodeFinder
         };
     }
 
-    /// <summary>
-    /// What a member has not said is fading, because nobody knows whether it has ended. A member of 0.10 says neither
-    /// whether it is late, nor what it cannot reach, nor how many backups have failed.
-    /// </summary>
+    /// <summary>What a member has not said is fading, because nobody knows whether it has ended.</summary>
     private static IEnumerable<Finding> FindOfWork(MemberFigures member, ProblemScope scope)
     {
         var said = member.Condition;
@@ -96,7 +93,7 @@ internal static class NodeFinder
         }
 
         var missed = ResponseValue.OrNull(said?.MissedServices ?? "");
-        if (missed is not null || said is not { HasMissedServices: true })
+        if (missed is not null || said is null)
             yield return ProblemOrFading(NodeCannotReach.About(detail: missed), missed is not null);
 
         var doBackupsWork = said is { Backups: null } or { Backups: { HasFailures: true, Failures: 0 } };
