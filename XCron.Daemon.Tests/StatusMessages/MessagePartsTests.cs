@@ -66,15 +66,6 @@ internal sealed class MessagePartsTests
         }
     }
 
-    [Test]
-    public void The_command_line_shows_the_whole_message_of_a_node_that_sends_no_parts()
-    {
-        var next = new NextStep { Action = NextActions.Retry, Text = "Retry.", Command = "xcron retry 7-1" };
-        var found = new Finding { Kind = "tasks_failing", Message = "a failed\nWhy.\nRetry.", Next = next };
-
-        Assert.That(Explanations.OnOneLine(found), Is.EqualTo("a failed | Why. | Retry. Next: xcron retry 7-1"));
-    }
-
     [TestCase(RunCauses.Failed, "not_started", NextActions.Retry, true, false, false)]
     [TestCase(RunCauses.Failed, "failed", NextActions.Retry, true, true, false)]
     [TestCase(RunCauses.Failed, "unknown", NextActions.Retry, true, true, true)]

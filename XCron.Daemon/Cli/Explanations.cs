@@ -6,13 +6,11 @@ namespace XCron.Daemon.Cli;
 /// <summary>Lays out what the node says about a problem.</summary>
 internal static class Explanations
 {
-    /// <summary>If the node has sent no parts, its whole message stands for the title.</summary>
-    public static string TitleOf(IExplained about) => about.Parts?.Title ?? about.Message!.ReplaceLineEndings(" | ");
+    public static string TitleOf(IExplained about) => about.Parts!.Title;
 
     /// <summary>All that follows the title. It can be empty.</summary>
-    public static string RestOf(IExplained about) => about.Parts is { } parts
-        ? Words.Join(" ", parts.Details, Message.Quote(parts.Answer)?.English, about.Next?.Text)
-        : "";
+    public static string RestOf(IExplained about) =>
+        Words.Join(" ", about.Parts!.Details, Message.Quote(about.Parts.Answer)?.English, about.Next?.Text);
 
     public static string OnOneLine(IExplained about, bool showsCommand = true) => Words.Join(
         " ", $"{TitleOf(about).TrimEnd('.')}.", RestOf(about),

@@ -35,7 +35,7 @@ internal interface IExplained
 {
     string? Message { get; }
 
-    /// <summary>A node of 0.10 sends only the message.</summary>
+    /// <summary>Null only if the message is.</summary>
     MessageParts? Parts { get; }
 
     NextStep? Next { get; }

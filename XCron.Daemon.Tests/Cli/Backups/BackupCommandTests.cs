@@ -63,30 +63,6 @@ internal sealed class BackupCommandTests : SharedNode
         Assert.That(plan.Output, Does.Contain(LatePlan));
     }
 
-    [Test]
-    public async Task A_node_of_0_10_gets_a_second_dry_run_for_those_tasks()
-    {
-        using var listener = Listen(out var shell);
-        using var command = shell.Start("restore", Save("late.jsonl", LateOrder), "--dry-run");
-
-        using var paused = await RespondAsync(listener, Report(0, ""));
-        using var unpaused = await RespondAsync(
-            listener, Report(1, """{"task_id": "7", "name": "order", "scheduled_time": "100"}"""));
-
-        Assert.That((await command.EndAsync()).Output, Does.Contain(LatePlan));
-
-        static string Report(int overdue, string tasks)
-        {
-            var body = $$"""
-                {"uuid": "11111111-1111-1111-1111-111111111111", "code": 0, "message": "", "data": {"dry_run": true,
-                 "lines": 1, "created": 1, "unchanged": 0, "finished": 0, "failed": 0, "errors": [], "one_time": 1,
-                 "overdue": {{overdue}}, "overdue_tasks": [{{tasks}}]} }
-                """;
-            return "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n"
-                + $"Content-Length: {body.Length}\r\n\r\n{body}";
-        }
-    }
-
     [TestCase(Last, true)]
     [TestCase(Last + OneTask, false)]
     public async Task The_check_waits_for_the_end_of_a_slow_download(string rest, bool isWhole)

@@ -79,8 +79,7 @@ internal static class RestoreCommand
         var isNeeded = found.Created > 0 || found.Others?.Any(static kind => kind.Created > 0) == true;
         Say(cli, origin);
         WarnOfSkipped(cli, path, found.Errors);
-        var shown = source.IsPaused && found.Created > 0 ? await AsResumedAsync(cli, source, found) : found;
-        foreach (var line in PlanOf(cli, shown, source.Part, isNeeded))
+        foreach (var line in PlanOf(cli, AsResumed(found), source.Part, isNeeded))
             Say(cli, line);
         if (isNeeded && !cli.IsDryRun)
         {
@@ -109,14 +108,11 @@ internal static class RestoreCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>
-    /// Paused tasks send nothing, so the plan shows what their resume will send. A node before 0.11 does not report
-    /// that, and gets a second dry run without the pause.
-    /// </summary>
-    private static async Task<ImportResponse> AsResumedAsync(Invocation cli, Source source, ImportResponse found) =>
+    /// <summary>Paused tasks send nothing, so the plan shows what their resume will send.</summary>
+    private static ImportResponse AsResumed(ImportResponse found) =>
         found is { OverdueAtResume: { } overdue, OverdueTasksAtResume: { } tasks }
             ? found with { Overdue = overdue, OverdueTasks = tasks }
-            : (await ImportAsync(cli, source with { IsPaused = false }, isDryRun: true)).Data;
+            : found;
 
     private static IEnumerable<Styled> PlanOf(Invocation cli, ImportResponse found, BackupPart? part, bool isNeeded)
     {

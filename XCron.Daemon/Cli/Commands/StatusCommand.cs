@@ -81,14 +81,14 @@ internal static class StatusCommand
             return [(" ", Styled.Dim($"As a result: {title}"))];
 
         // The title gets the time here, except for an outage.
-        var needsTime = found.Parts is not null && !ProblemKinds.Of(found).IsPast;
+        var needsTime = !ProblemKinds.Of(found).IsPast;
         var since = found.Since is { } began && needsTime ? $", since {cli.Times.ShortWithOffset(began)}" : "";
 
         var next = found.Next?.Command is { } command ? $"Next: {cli.WithProgramName(command)}" : null;
 
         // Below the first line come the explanation, the next command, and the other commands. Null is no line.
         // The brief form has only the caution and the next command, or the explanation if there is no such command.
-        string?[] rest = isBrief && next is not null ? [found.Parts?.Caution, next] :
+        string?[] rest = isBrief && next is not null ? [found.Parts!.Caution, next] :
         [
             ResponseValue.OrNull(Explanations.RestOf(found)),
             next,
@@ -114,12 +114,12 @@ internal static class StatusCommand
             lines += LinesFor(causes[count]);
         return count;
 
-        static int LinesFor(Finding found) => found.Parts?.Caution is null ? 2 : 3;
+        static int LinesFor(Finding found) => found.Parts!.Caution is null ? 2 : 3;
     }
 
     private static string RestOf(Finding[] hidden)
     {
-        var cautions = hidden.Count(static found => found.Parts?.Caution is not null);
+        var cautions = hidden.Count(static found => found.Parts!.Caution is not null);
         var count = cautions == 0 ? $"{hidden.Length} more" : $"{hidden.Length} more ({cautions} with a caution)";
         return $"   and {count}, which a pipe or --json shows";
     }

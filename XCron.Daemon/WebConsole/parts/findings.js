@@ -4,17 +4,14 @@ import { h } from '../core/elements.js';
 import { text, time } from '../core/language.js';
 
 /** @typedef {import('../core/elements.js').Content} Content */
-/** @typedef {Pick<Finding, 'message' | 'parts' | 'next' | 'since'> & { kind?: string }} Explained */
+/** @typedef {Pick<Finding, 'parts' | 'next' | 'since'> & { kind?: string }} Explained */
 
 /** The problems first. @param {Answers['status'] | null} status */
 export const findingsOf = status => status ? [...status.problems, ...status.notices] : [];
 
-/**
- * A node of 0.10 behind the same address sends no parts, so its whole message stands for the title.
- * @param {Explained} about @param {string} [href] Where the title leads.
- */
-export function describe({ kind, message, parts, since }, href) {
-  const title = parts?.title ?? message;
+/** @param {Explained} about @param {string} [href] Where the title leads. */
+export function describe({ kind, parts, since }, href) {
+  const title = parts?.title;
   return [
     href ? h('a', { class: 'name', href }, title) : title,
     since && kind !== 'outage' && h('small', {}, text.now.since, time(since)),
@@ -25,8 +22,8 @@ export function describe({ kind, message, parts, since }, href) {
 const drawAnswer = answer => answer && h('p', { class: 'answer' }, text.now.answer, text.colon, h('samp', {}, answer));
 
 /** All that follows the title, with nothing folded. @param {Explained} about */
-export const drawAdvice = ({ message, parts, next }) =>
-  [drawAnswer(parts?.answer), h('p', {}, parts ? [parts.details, ' ', next?.text] : message)];
+export const drawAdvice = ({ parts, next }) =>
+  [drawAnswer(parts?.answer), h('p', {}, parts?.details, ' ', next?.text)];
 
 /**
  * First comes what the service said, then the details and the advice. Only the advice that is the same for every
