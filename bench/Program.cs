@@ -33,6 +33,8 @@ switch (args)
         return await OutageProfile.RunAsync(options);
     case ["prices", .. var options]:
         return await PricesProfile.RunAsync(options);
+    case ["gateway", .. var options]:
+        return await GatewayProfile.RunAsync(options);
     case ["history", .. var options]:
         return await HistoryProfile.RunAsync(options);
     case ["outbox", .. var options]:

@@ -49,6 +49,18 @@ internal static class FailoverProfile
         return 0;
     }
 
+    public static async Task<(ServerProcess Server, long Term)> FindAsync(ServerProcess[] servers, string role)
+    {
+        using var client = new HttpClient { Timeout = Limit };
+        var answer = await client.GetStringAsync(new Uri($"http://127.0.0.1:{servers[0].Port}/xcron/cluster"));
+        using var json = JsonDocument.Parse(answer);
+        var cluster = json.RootElement.GetProperty("data");
+        var host = cluster.GetProperty("members").EnumerateArray()
+            .First(member => member.GetProperty("role").GetString() == role).GetProperty("http_host").GetString()!;
+        var server = servers.First(server => host.EndsWith($":{server.Port}", StringComparison.Ordinal));
+        return (server, cluster.GetProperty("term").GetInt64());
+    }
+
     private static async Task StartOneAsync(string? binary)
     {
         using var server = ServerProcess.Daemons(1, binary)[0];
@@ -85,18 +97,6 @@ internal static class FailoverProfile
         await sink.WaitForAsync(creates.Length - failed + sink.Count - sink.CountTasks(), Limit);
         var elections = (await FindAsync(servers, role)).Term - term;
         return new Round(creates, failed, sink.CountTasks(), sink.Lateness(), elections);
-    }
-
-    private static async Task<(ServerProcess Server, long Term)> FindAsync(ServerProcess[] servers, string role)
-    {
-        using var client = new HttpClient { Timeout = Limit };
-        var answer = await client.GetStringAsync(new Uri($"http://127.0.0.1:{servers[0].Port}/xcron/cluster"));
-        using var json = JsonDocument.Parse(answer);
-        var cluster = json.RootElement.GetProperty("data");
-        var host = cluster.GetProperty("members").EnumerateArray()
-            .First(member => member.GetProperty("role").GetString() == role).GetProperty("http_host").GetString()!;
-        var server = servers.First(server => host.EndsWith($":{server.Port}", StringComparison.Ordinal));
-        return (server, cluster.GetProperty("term").GetInt64());
     }
 
     private static void Report(string title, List<Round> rounds)

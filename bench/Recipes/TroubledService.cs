@@ -53,11 +53,11 @@ internal sealed class TroubledService : IAsyncDisposable
         }
     }
 
-    public static async Task<TroubledService> StartAsync(int workers, double workMs, Trouble trouble)
+    public static async Task<TroubledService> StartAsync(int workers, double workMs, Trouble trouble, int port = 0)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
         var service = new TroubledService(builder.Build(), workers, workMs) { Trouble = trouble };
         service._app.Run(service.RespondAsync);
         await service._app.StartAsync();
@@ -71,6 +71,7 @@ internal sealed class TroubledService : IAsyncDisposable
         var (request, startMs) = (context.Request, NowMs);
         var dueMs = 1000 * double.Parse(request.Headers["X-Xcron-Scheduled-Time"]!, CultureInfo.InvariantCulture);
         var task = long.Parse(request.Headers["X-Xcron-Task-Id"]!, CultureInfo.InvariantCulture);
+        string? name = request.Headers["X-Xcron-Task-Name"];
         var isRetry = request.Headers["X-Xcron-Attempt"] != "1";
         var (status, endMs) = request.Path == "/price" ? (200, startMs)
             : request.Query.ContainsKey("hang") ? (504, startMs + HangMs)
@@ -83,7 +84,7 @@ internal sealed class TroubledService : IAsyncDisposable
         context.Response.StatusCode = status;
         lock (_lock)
         {
-            _requests.Add(new Request(task, isRetry, isServed, dueMs, startMs, NowMs));
+            _requests.Add(new Request(task, name, isRetry, isServed, dueMs, startMs, NowMs, endMs));
             _firstAttempts += isRetry ? 0 : 1;
             _servedTasks += isServed && _served.Add(task) ? 1 : 0;
         }
@@ -104,9 +105,13 @@ internal sealed class TroubledService : IAsyncDisposable
         }
     }
 
-    /// <summary>Its times are Unix milliseconds. It is served if it got 200 while xcron still waited.</summary>
+    /// <summary>
+    /// Its times are Unix milliseconds. It is served if it got 200 while xcron still waited. Otherwise its work can end
+    /// later than the request.
+    /// </summary>
     internal readonly record struct Request(
-        long Task, bool IsRetry, bool IsServed, double DueMs, double StartMs, double EndMs);
+        long Task, string? Name, bool IsRetry, bool IsServed, double DueMs, double StartMs, double EndMs,
+        double WorkEndMs);
 }
 
 internal enum Trouble
