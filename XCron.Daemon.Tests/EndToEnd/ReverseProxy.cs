@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
@@ -8,7 +9,7 @@ using XCron.Raft.Tests.EndToEnd;
 namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>
-/// An nginx or an haproxy. Its settings have the addresses of the manual: it listens on 8080, and the nodes are
+/// A real reverse proxy. Its settings have the addresses of the manual: it listens on 8080, and the nodes are
 /// 10.0.0.1 to 10.0.0.3. Without the program, the test is skipped.
 /// </summary>
 internal sealed class ReverseProxy : IAsyncDisposable
@@ -24,13 +25,14 @@ internal sealed class ReverseProxy : IAsyncDisposable
 
     public string Address => $"http://127.0.0.1:{Port}";
 
-    /// <param name="program">"nginx" or "haproxy".</param>
+    /// <param name="program">"nginx", "haproxy", "traefik", "caddy", "apache2" or "varnishd".</param>
     /// <param name="settings">For nginx, the content of its http block.</param>
     /// <param name="nodes">A single one stands for all three.</param>
     public static async Task<ReverseProxy> StartAsync(
         string program, string settings, params IReadOnlyList<DaemonProcess> nodes)
     {
         var proxy = new ReverseProxy();
+        settings = settings.Replace("127.0.0.1:8080", $"127.0.0.1:{proxy.Port}", StringComparison.Ordinal);
         settings = Regex.Replace(settings, "(listen|bind) :?8080", $"$1 127.0.0.1:{proxy.Port}");
         settings = Regex.Replace(settings, @"10\.0\.0\.(\d):8000( check port 9910)?", found =>
         {
@@ -63,7 +65,7 @@ internal sealed class ReverseProxy : IAsyncDisposable
     {
         if (_process is not null)
         {
-            _process.Kill();
+            _process.Kill(entireProcessTree: true);
             await _process.WaitForExitAsync();
             _process.Dispose();
         }
@@ -85,15 +87,41 @@ internal sealed class ReverseProxy : IAsyncDisposable
 
     private async Task RunAsync(string program, string settings)
     {
-        var (file, log) = (Path.Combine(_folder, "settings"), Path.Combine(_folder, "error.log"));
+        // Traefik takes the format from the name.
+        var file = Path.Combine(_folder, program == "traefik" ? "settings.toml" : "settings");
+        var log = Path.Combine(_folder, "error.log");
         await File.WriteAllTextAsync(file, program == "nginx" ? WholeFileOfNginx(settings) : settings);
         await File.WriteAllTextAsync(log, "");
 
         // Debian's folder is not on the PATH of ordinary users.
-        _process = Process.Start(
-            File.Exists($"/usr/sbin/{program}") ? $"/usr/sbin/{program}" : program,
-            program == "nginx" ? ["-p", _folder, "-c", file, "-e", log] : ["-q", "-f", file]);
+        var path = File.Exists($"/usr/sbin/{program}") ? $"/usr/sbin/{program}" : program;
+        _process = Process.Start(new ProcessStartInfo(path, ArgumentsOf(program, file, log))
+        {
+            RedirectStandardError = true,
+
+            // Caddy would keep files in the home folder.
+            Environment = { ["XDG_CONFIG_HOME"] = _folder, ["XDG_DATA_HOME"] = _folder },
+        })!;
+        var errors = new ConcurrentQueue<string?>();
+        _process.ErrorDataReceived += (_, line) => errors.Enqueue(line.Data);
+        _process.BeginErrorReadLine();
         await Eventually.HoldsAsync(
-            () => IsListeningAsync(Port), () => $"{program} does not listen: {File.ReadAllText(log)}");
+            () => IsListeningAsync(Port),
+            () => $"{program} does not listen: {File.ReadAllText(log)}{string.Join('\n', errors)}");
     }
+
+    private string[] ArgumentsOf(string program, string file, string log) => program switch
+    {
+        "nginx" => ["-p", _folder, "-c", file, "-e", log],
+        "haproxy" => ["-q", "-f", file],
+        "traefik" =>
+        [
+            $"--entrypoints.web.address=127.0.0.1:{Port}", $"--providers.file.filename={file}",
+            $"--log.filepath={log}", "--global.checknewversion=false",
+        ],
+        "caddy" => ["run", "--adapter", "caddyfile", "--config", file],
+        "apache2" => ["-X", "-d", _folder, "-f", file],
+        "varnishd" => ["-F", "-j", "none", "-T", "none", "-n", _folder, "-a", $"127.0.0.1:{Port}", "-f", file],
+        _ => throw new ArgumentOutOfRangeException(nameof(program), program, "This proxy is not known."),
+    };
 }
