@@ -92,12 +92,14 @@ install_tools() {
   for tool in "$@"; do
     if command -v "$tool" > /dev/null; then continue; fi
     case "$tool" in
+      apache2) missing+=(apache2-bin) ;;
       bwrap) missing+=(bubblewrap) ;;
       cc) missing+=(gcc libc6-dev) ;;
       go) missing+=(golang-go) ;;
       ip) missing+=(iproute2) ;;
       javac) missing+=(default-jdk-headless) ;;
       ps) missing+=(procps) ;;
+      varnishd) missing+=(varnish) ;;
       *) missing+=("$tool") ;;
     esac
   done
