@@ -32,7 +32,7 @@ internal sealed class CreateTaskEndpointTests
                 Type = TaskType.OneShot,
                 Format = "1800000100",
                 Url = "http://a.test/x",
-                TimeoutMs = 30_000,
+                TimeoutMs = 120_000,
                 RetryForMs = 86_400_000,
             }));
         }

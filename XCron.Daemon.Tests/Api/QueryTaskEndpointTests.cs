@@ -61,7 +61,7 @@ internal sealed class QueryTaskEndpointTests
             "description":"Once, at 2027-01-15 08:30:00 UTC.","state":"scheduled",
             "run_count":0,"fail_count":0,"next_run_time":"1800001800.250","due_time":"1800001800.250",
             "revision":"r8f46ee40f74a4","callback":{"url":"http://a.test/x",
-            "method":"POST","body":{},"timeout":30},"retry":{"for":86400},
+            "method":"POST","body":{},"timeout":120},"retry":{"for":86400},
             "last_run":null,"recent":[],"owner":"10.0.0.1:8899"}
             """.ReplaceLineEndings("")));
     }
@@ -76,7 +76,7 @@ internal sealed class QueryTaskEndpointTests
 
         Assert.That(
             answer.Data.GetProperty("callback").GetRawText(),
-            Is.EqualTo("""{"url":"http://a.test","method":"GET","timeout":30}"""));
+            Is.EqualTo("""{"url":"http://a.test","method":"GET","timeout":120}"""));
     }
 
     [Test]

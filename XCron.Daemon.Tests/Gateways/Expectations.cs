@@ -31,7 +31,7 @@ internal sealed class Expectations(ServiceRecord record)
 
     private static long TimeoutMs(WantedRun run) => run.IsNightly ? 10 * MinuteMs : 2 * MinuteMs;
 
-    private static bool IsConfirmed(StartedWork work) => work is { IsDone: true, CallerLeftMs: null };
+    private static bool IsConfirmed(StartedWork work) => work.IsDone && !(work.CallerLeftMs < work.EndMs);
 
     private static bool HasLostContact(StartedWork work) => work.CallerLeftMs - work.StartMs >= ShortContactMs;
 
@@ -61,14 +61,21 @@ internal sealed class Expectations(ServiceRecord record)
         if (run.Trait != Trait.Bad)
             return _work[run].Count(HasLostContact) > (run.IsNightly ? 4 : 13) ? "again and again" : null;
 
-        // Waits that double from a second allow log2 of the time, and then one attempt an hour. The first few attempts
-        // are free, because one failure does not show a bad run. After any other trouble, the waits may begin again.
-        const int FreeAttempts = 5;
-        var endMs = Math.Min(record.EndMs, LastSuccessMs(run));
-        var spanMs = Math.Max(SecondMs, endMs - run.DueMs);
+        // Waits that double from a second allow log2 of the time, and then one attempt an hour. That begins when three
+        // other runs have succeeded. After any other trouble, the waits may begin again.
+        const int Others = 3;
+        const int FreeAttempts = 3;
+        var successes = record.Work.FindAll(
+            work => work.Run.Path == run.Path && work.StartMs > run.DueMs && IsConfirmed(work));
+        if (successes.Count <= Others)
+            return null;
+        var fromMs = successes[Others - 1].StartMs;
+        var toMs = successes[^1].StartMs;
+        var seconds = 1 + ((toMs - fromMs) / SecondMs);
         var troubles = record.Downtimes.Count + record.DeadNodes.Count;
-        var allowed = ((FreeAttempts + Math.Log2(spanMs / SecondMs)) * (1 + troubles)) + (spanMs / HourMs);
-        return _work[run].Count(work => work.StartMs <= endMs) > allowed ? "a bad run again and again" : null;
+        var allowed = ((FreeAttempts + Math.Log2(seconds)) * (1 + troubles)) + (seconds / 3600);
+        var attempts = _work[run].Count(work => fromMs < work.StartMs && work.StartMs <= toMs);
+        return attempts > allowed ? "a bad run again and again" : null;
     }
 
     /// <summary>
@@ -110,7 +117,9 @@ internal sealed class Expectations(ServiceRecord record)
             var pairs = record.Wanted.FindAll(run =>
                 run.After is { } first && down.FromMs <= first.DueMs && run.DueMs <= down.ToMs);
             var overwritten = pairs.Count(run => LastDoneMs(run.After!) > LastDoneMs(run));
-            if (overwritten > Math.Ceiling(pairs.Count / 10.0))
+
+            // On each of three nodes, the call that finds the service back can be any.
+            if (overwritten > Math.Max(3, pairs.Count / 10))
                 yield return $"newest first: {overwritten} of {pairs.Count} pairs end with the earlier run";
         }
     }
@@ -138,10 +147,6 @@ internal sealed class Expectations(ServiceRecord record)
 
     private long LastDoneMs(WantedRun run) =>
         _work[run].Where(static work => work.IsDone).Select(static work => work.EndMs).DefaultIfEmpty(0).Max();
-
-    /// <summary>Until when other runs have succeeded at the URL of this one.</summary>
-    private long LastSuccessMs(WantedRun run) =>
-        record.Work.FindLast(work => work.Run.Path == run.Path && IsConfirmed(work))?.StartMs ?? 0;
 
     private string Describe(WantedRun run)
     {

@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Jobs.DayWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -62,15 +63,44 @@ internal sealed class DefaultRetryTests : IDisposable
     }
 
     [Test]
-    public async Task Five_attempts_with_unknown_work_end_a_periodic_run()
+    public async Task Quick_errors_of_a_gateway_do_not_end_a_periodic_run(
+        [Values(502, 504, 524, null)] int? status, [Values] bool isLongJob)
     {
-        _world.Respond = _ => Task.FromResult<HttpStatusCode?>(
-            _world.Calls.Count % 2 == 0 ? HttpStatusCode.GatewayTimeout : HttpStatusCode.ServiceUnavailable);
-        await CreateAsync(Nightly);
-
+        _world.Respond = JobWorld.Always((HttpStatusCode?)status);
+        await CreateAsync(Nightly, isLongJob ? """, "async": {"timeout": 60, "must_report": false}""" : "");
         await PassMinutesAsync(30);
 
-        Assert.That((await _world.StatusesAsync("job"), _world.Calls.Count), Is.EqualTo(("failed", 10)));
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await PassMinutesAsync(6);
+
+        Assert.That(await _world.StatusesAsync("job"), Is.EqualTo("ok"));
+    }
+
+    [TestCase(ClusterVersion.V011, "\"version\":6", false)]
+    [TestCase(ClusterVersion.V012, "\"version\":7", true)]
+    public async Task A_backup_from_before_the_switch_has_nothing_that_0_11_cannot_read(
+        ClusterVersion version, string header, bool hasNewField)
+    {
+        _world.Dispose();
+        _world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable) };
+        await CreateAsync(Nightly);
+        await PassMinutesAsync(2);
+
+        var backup = await _world.BackupAsync();
+
+        Assert.That(backup, Does.Contain(header));
+        Assert.That(backup.Contains("earliest_retry_time", StringComparison.Ordinal), Is.EqualTo(hasNewField));
+    }
+
+    [Test]
+    public async Task Five_silent_workers_end_a_periodic_run()
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await CreateAsync(Nightly, """, "async": {"timeout": 5}""");
+
+        await _world.PassAsync(150);
+
+        Assert.That((await _world.StatusesAsync("job"), _world.Calls.Count), Is.EqualTo(("failed", 5)));
     }
 
     [Test]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Http;
+using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Jobs.DayWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -17,13 +18,18 @@ internal sealed class DefaultsTests
     [TestCase("@every 1h", "", 600)]
     [TestCase("@manual", "", 600)]
     [TestCase("@after nightly", "", 600)]
-    [TestCase("@after often", "", 30)]
-    [TestCase("0,30 * * * *", "", 30)]
-    [TestCase("@every 59m", "", 30)]
+    [TestCase("@after often", "", 60)]
+    [TestCase("0,30 * * * *", "", 600)]
+    [TestCase("0,7 1 * * *", "", 420)]
+    [TestCase("*/5 * * * * *", "", 30)]
+    [TestCase("@every 90s", "", 90)]
+    [TestCase("@delay 3m", "", 180)]
     [TestCase("0 1 * * *", LongJob, 30)]
-    [TestCase("0 1 * * *", """ "queue": "slow" """, 30)]
-    [TestCase("+1h", "", 30)]
-    public async Task A_task_that_runs_rarely_has_ten_minutes(string format, string options, int seconds)
+    [TestCase("0 1 * * *", """ "queue": "slow" """, 600)]
+    [TestCase("+1h", "", 120)]
+    [TestCase("+1h", """ "queue": "slow" """, 120)]
+    [TestCase("+1h", LongJob, 30)]
+    public async Task The_default_timeout_depends_on_the_kind_of_task(string format, string options, int seconds)
     {
         using var world = new JobWorld();
         await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
@@ -33,6 +39,26 @@ internal sealed class DefaultsTests
         await world.CreateAsync("job", format, options);
 
         Assert.That((int)(await OptionsAsync(world))["callback"]!["timeout"]!, Is.EqualTo(seconds));
+    }
+
+    [TestCase("1900000000", "", 30, 120)]
+    [TestCase("*/5 * * * *", "", 30, 300)]
+    [TestCase("0 1 * * *", "", 600, 600)]
+    [TestCase("0 1 * * *", """ "queue": "slow" """, 30, 600)]
+    public async Task The_new_timeouts_begin_at_the_switch_and_a_stored_task_gets_its_own_when_it_is_replaced(
+        string format, string options, int before, int after)
+    {
+        using var world = new JobWorld(version: ClusterVersion.V011);
+        await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
+        await world.CreateAsync("job", format, options);
+        await world.RaiseToAsync(ClusterVersion.V012);
+
+        var repeated = await world.CreateAsync("job", format, options);
+        var kept = (int)(await OptionsAsync(world))["callback"]!["timeout"]!;
+        await world.CreateAsync("job", format, $"\"if_exists\": \"replace\"{(options == "" ? "" : ",")}{options}");
+
+        Assert.That((repeated.GetProperty("existing").GetBoolean(), kept), Is.EqualTo((true, before)));
+        Assert.That((int)(await OptionsAsync(world))["callback"]!["timeout"]!, Is.EqualTo(after));
     }
 
     [Test]
@@ -178,8 +204,8 @@ internal sealed class DefaultsTests
     [Test]
     public async Task Every_way_in_gives_the_same_task_with_its_defaults_left_out_or_written([Range(1, 40)] int seed)
     {
-        var bare = RandomTask(new Random(seed), out var runsRarely);
-        var written = WithDefaults(bare, runsRarely);
+        var bare = RandomTask(new Random(seed), out var timeout);
+        var written = WithDefaults(bare, timeout);
         using var first = await WithCalendarAsync();
         await first.DoAsync("createTask", written.ToJsonString());
         var expected = await DefinitionAsync(first);
@@ -233,15 +259,14 @@ internal sealed class DefaultsTests
         yield return ("second apply", [("apply", SetOf(other)), ("apply", SetOf(json))]);
     }
 
-    private static JsonObject RandomTask(Random random, out bool runsRarely)
+    private static JsonObject RandomTask(Random random, out int timeout)
     {
-        (string Format, bool RunsRarely)[] formats =
+        (string Format, int Timeout)[] formats =
         [
-            ("0 1 * * *", true), ("15 * * * *", true), ("*/5 * * * *", false), ("0 9 * * MON", true),
-            ("@every 2h", true), ("@every 10m", false), ("@delay 3h", true), ("@manual", true), ("1900000000", false),
-            ("1900000001", false),
+            ("0 1 * * *", 600), ("15 * * * *", 600), ("*/5 * * * *", 300), ("0 9 * * MON", 600), ("@every 2h", 600),
+            ("@every 10s", 30), ("@delay 3h", 600), ("@manual", 600), ("1900000000", 120), ("1900000001", 120),
         ];
-        (var format, runsRarely) = formats[random.Next(formats.Length)];
+        (var format, timeout) = formats[random.Next(formats.Length)];
         var callback = new JsonObject { ["url"] = "http://shop.test/job" };
         var task = new JsonObject { ["name"] = "job", ["format"] = format, ["callback"] = callback };
         Maybe(callback, "timeout", random.GetItems([5, 30, 600], 1)[0]);
@@ -268,7 +293,7 @@ internal sealed class DefaultsTests
         }
     }
 
-    private static JsonObject WithDefaults(JsonObject bare, bool runsRarely)
+    private static JsonObject WithDefaults(JsonObject bare, int timeout)
     {
         var task = bare.DeepClone().AsObject();
         var isOnce = IsOnce(task);
@@ -278,7 +303,7 @@ internal sealed class DefaultsTests
         task.TryAdd("keep_runs", 20);
         task.TryAdd("alert", true);
         callback.TryAdd("method", "POST");
-        callback.TryAdd("timeout", runsRarely && task["async"] is null && task["queue"] is null ? 600 : 30);
+        callback.TryAdd("timeout", task["async"] is null ? timeout : 30);
         task["async"]?.AsObject().TryAdd("must_report", callback["expect"] is null);
         task.TryAdd("queue", "default");
         if (!isOnce)

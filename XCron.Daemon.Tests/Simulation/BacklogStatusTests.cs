@@ -203,7 +203,7 @@ internal sealed class BacklogStatusTests
     }
 
     [Test]
-    public void A_team_sees_its_late_runs_also_if_all_are_claimed([Values(300, 800)] int count)
+    public void A_team_sees_its_late_runs_also_if_all_are_claimed([Values(600, 1000)] int count)
     {
         _cluster.World.Target.Shop = static _ => (200, 110_000);
         Create(count, options: "");
@@ -254,7 +254,7 @@ internal sealed class BacklogStatusTests
     public void A_run_is_late_a_minute_after_its_resume()
     {
         _cluster.World.Target.Shop = static _ => (200, 110_000);
-        Create(300, """ "paused":true, """);
+        Create(600, """ "paused":true, """);
         GoOnTo(300);
 
         ResumeAll();

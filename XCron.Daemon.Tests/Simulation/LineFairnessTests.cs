@@ -130,7 +130,9 @@ internal sealed class LineFairnessTests : IDisposable
         _firing.GoOn(TimeSpan.FromSeconds(70));
         _firing = new VirtualFiring(options, AnswerAsync, second, downMs);
         _answerMs["slow"] = 5000;
-        _firing.GoOn(TimeSpan.FromSeconds(250));
+
+        // The runs that a dead node had claimed wait for their timeout.
+        _firing.GoOn(TimeSpan.FromSeconds(250 + 630));
 
         var state = (SchedulerState)_firing.Log.Tasks;
         var restored = await StateFixture.Restored(await StateFixture.SnapshotOf(state));

@@ -99,16 +99,16 @@ internal sealed class NodeAlertTests
     public void A_service_that_hangs_after_an_outage_has_an_alert_of_its_own()
     {
         Begin();
-        _cluster.World.Target.Shop = static _ => (200, 500_000);
+        _cluster.World.Target.Shop = static _ => (0, 0);
         Create(400, dueInMs: 60_000);
 
+        // The calls give up their slots after 30 s, so no run is late. They fail at their timeout of ten minutes.
         StopAllFor(40 * HourMs);
-        _cluster.GoOn(90_000);
+        _cluster.GoOn(700_000);
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(Alerts(), Does.StartWith("outage, runs_late"));
-        Assert.That(Texts()[1], Does.Match(@"is \d\d s late"), "the hours belong to the outage");
-        Assert.That(Alerts(Shop), Is.EqualTo("outage, runs_waiting"));
+        Assert.That(Alerts(), Does.StartWith("outage, runs_retrying"));
+        Assert.That(Alerts(Shop), Is.EqualTo("outage, runs_retrying"));
     }
 
     [Test]
@@ -123,7 +123,10 @@ internal sealed class NodeAlertTests
         Create(30, dueInMs: 5000);
         _cluster.GoOn(80_000);
 
+        using var _ = Assert.EnterMultipleScope();
         Assert.That(Alerts(), Does.StartWith("outage, runs_late"));
+        Assert.That(Texts()[1], Does.Match(@"is \d\d s late"), "the hour belongs to the outage");
+        Assert.That(Alerts(Shop), Is.EqualTo("outage, runs_waiting"));
     }
 
     [Test]
@@ -145,7 +148,7 @@ internal sealed class NodeAlertTests
     {
         Begin(remindAfter: TimeSpan.FromMinutes(2));
         _cluster.World.Target.Shop = static _ => (200, 500_000);
-        Create(400, dueInMs: 3000);
+        Create(1400, dueInMs: 3000);
 
         _cluster.GoOn(250_000);
         var details = LatenessInStatus();

@@ -60,7 +60,10 @@ internal sealed class ServiceInTroubleTests : IDisposable
 
         var retries = _shop.RetriesBetween(20_000, 60_000);
         Assert.That(retries.Count(static call => call.Task <= 50), Is.InRange(39, 41));
-        Assert.That(retries.Count(static call => call.Task > 50), Is.GreaterThan(400));
+        Assert.That(retries.Count(static call => call.Task > 50), Is.AtLeast(50), "each run of the queue");
+        Assert.That(
+            _shop.RetriesBetween(0, 5000).Count(static call => call.Task > 50), Is.GreaterThan(50),
+            "the budget of the queue has paid for more than the free retry in each second");
     }
 
     [Test]

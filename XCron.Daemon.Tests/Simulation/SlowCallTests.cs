@@ -65,14 +65,24 @@ internal sealed class SlowCallTests
     }
 
     [Test]
-    public void A_timeout_that_a_user_has_chosen_keeps_its_slot()
+    public void A_call_gives_up_its_slot_after_30_s_whatever_its_timeout([Values(300, 600, 601)] int timeoutSeconds)
     {
         using var firing = Start(new FiringOptions { MaxPerHost = 4 });
-        CreateNightly(firing, count: 20, paths: 1, timeoutMs: 300_000);
+        CreateNightly(firing, count: 20, paths: 1, timeoutSeconds * 1000L);
 
-        firing.GoOn(TimeSpan.FromMinutes(4));
+        firing.GoOn(TimeSpan.FromSeconds(100));
 
-        Assert.That(_calls, Has.Count.EqualTo(4));
+        Assert.That(_calls, Has.Count.EqualTo(4 + 2 + 2 + 2));
+    }
+
+    /// <summary>A node with 256 MiB has about 400 further slots.</summary>
+    [Test]
+    public void Slow_calls_that_find_no_further_slot_delay_an_order_for_30_s_at_most(
+        [Values(0, 400)] int further, [Values(1, 8, 464)] int paths)
+    {
+        var delays = DelaysOfOrders(hanging: 464, paths, timeoutMs: 600_000, further);
+
+        Assert.That(delays, Has.Length.EqualTo(Orders).And.All.AtMost(30_000));
     }
 
     private static TaskId[] CreateNightly(VirtualFiring firing, int count, int paths, long timeoutMs) =>
@@ -88,15 +98,16 @@ internal sealed class SlowCallTests
         }),
     ];
 
-    private long[] DelaysOfOrders(int hanging, int paths, long timeoutMs)
+    private long[] DelaysOfOrders(int hanging, int paths, long timeoutMs, int further = SlotLimits.MaxForQueues)
     {
         _calls.Clear();
-        using var firing = Start(new FiringOptions());
+        using var firing = Start(new FiringOptions { SpareSlots = further });
         CreateNightly(firing, hanging, paths, timeoutMs);
         var firstMs = firing.NowMs + 6000;
         for (var order = 0; order < Orders; order++)
         {
             var definition = Sample.OneShot($"http://shop.test/orders/{order}");
+            definition.RetryForMs = ShopFiring.DayMs;
             firing.Log.Create(10_000 + order, firstMs + (order * OrderEveryMs), definition);
         }
 

@@ -19,7 +19,8 @@ internal sealed class ClusterVersionTests
     public void Each_field_that_the_previous_release_lacks_has_a_gate()
     {
         var release = ReleasedFields.OfFloor;
-        string[] gated = [];
+        string[] gated =
+            ["ClaimRun.retry_at_ms", "FinishAttempt.earliest_retry_ms", "OpenRunMessage.earliest_retry_ms"];
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes
             .SelectMany(static message => message.Fields.InFieldNumberOrder());

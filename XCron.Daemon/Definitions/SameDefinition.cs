@@ -1,3 +1,4 @@
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
@@ -45,9 +46,17 @@ internal static class SameDefinition
         return InLowerCase(in requested).Equals(InLowerCase(in stored));
     }
 
-    private static bool MayHaveDefaultTimeout(in TaskDraft task) =>
-        task.Number(TaskFields.Timeout) == TaskFields.Timeout.Default
-        || (!task.IsOneShot && task.Number(TaskFields.Timeout) == EncodedDefinition.LongTimeoutMs);
+    /// <summary>The default of a follower depends on the schedule that its chain had at that time.</summary>
+    private static bool MayHaveDefaultTimeout(in TaskDraft task)
+    {
+        var timeoutMs = task.Number(TaskFields.Timeout);
+        if (task.IsOneShot)
+            return timeoutMs is DefaultTimeout.MinMs or DefaultTimeout.OneTimeMs;
+        var isFollower = ScheduleParser.ReadAfter(task.Text(TaskFields.Format)) is not null;
+        return isFollower
+            ? timeoutMs is >= DefaultTimeout.MinMs and <= DefaultTimeout.MaxMs
+            : timeoutMs is DefaultTimeout.MinMs or DefaultTimeout.MaxMs;
+    }
 
     /// <summary>A one-time task can have any value of default_retry_for. Before 0.11, a default was a count.</summary>
     private static bool MayHaveDefaultRetry(in TaskDraft task)

@@ -1,7 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
@@ -66,27 +65,12 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
     public ApiError? Fill(ref TaskDraft task, ClusterVersion version)
     {
         var isPeriodic = task.Type == TaskType.Periodic;
-        if (isPeriodic && LeavesOut(in task, TaskFields.Timeout))
-        {
-            var hasOwnLimit = task.IsSet(TaskFields.JobTimeout) || task.IsSet(TaskFields.Queue);
-            var format = FormatOfChain(_formats.Of(task.Bytes(TaskFields.Format)));
-            task.Set(TaskFields.Timeout, hasOwnLimit ? TaskFields.Timeout.Default : RememberedTimeoutMsOf(format));
-        }
-
+        if (LeavesOut(in task, TaskFields.Timeout))
+            task.Set(TaskFields.Timeout, TimeoutMsOf(in task, version));
         if (task.IsSet(TaskFields.JobTimeout) && LeavesOut(in task, TaskFields.MustReport))
             task.Set(TaskFields.MustReport, JudgesResponse(in task) ? 0 : 1);
 
         return RetryOptions.Complete(ref task, isPeriodic ? PeriodicRetryForMs : oneTimeRetryForMs);
-    }
-
-    /// <summary>The timeout of a periodic task that has none.</summary>
-    /// <param name="format">For a follower, that of the first task of its chain, if that is known.</param>
-    /// <param name="hasOwnLimit">Whether it has async or a queue.</param>
-    public static long TimeoutMsOf(string format, bool hasOwnLimit)
-    {
-        var mayRunRarely = ScheduleParser.Parse(format, "UTC", 0) is ScheduleParse.Parsed { Schedule: var schedule }
-            && (schedule is ManualSchedule or AfterSchedule || Frequency.IsAtMostHourly(schedule));
-        return mayRunRarely && !hasOwnLimit ? EncodedDefinition.LongTimeoutMs : TaskFields.Timeout.Default;
     }
 
     private static bool LeavesOut(in TaskDraft task, TaskField field) =>
@@ -95,12 +79,21 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
     private static bool JudgesResponse(in TaskDraft task) =>
         task.IsSet(TaskFields.Expect) || task.IsSet(TaskFields.OkStatus);
 
-    private long RememberedTimeoutMsOf(string format)
+    private long TimeoutMsOf(in TaskDraft task, ClusterVersion version)
     {
-        var last = _lastTimeout;
-        if (last is not null && last.Format == format)
+        // A node of 0.11 would take a repeated create for a different task, if that had another default.
+        var isUpgraded = version.Has(Rule.LostContact);
+        if (task.IsSet(TaskFields.JobTimeout))
+            return DefaultTimeout.MinMs;
+        if (task.Type != TaskType.Periodic)
+            return isUpgraded ? DefaultTimeout.OneTimeMs : DefaultTimeout.MinMs;
+
+        var format = FormatOfChain(_formats.Of(task.Bytes(TaskFields.Format)));
+        if (!isUpgraded)
+            return DefaultTimeout.OfPeriodicBeforeSwitch(format, hasQueue: task.IsSet(TaskFields.Queue));
+        if (_lastTimeout is { } last && last.Format == format)
             return last.TimeoutMs;
-        var timeoutMs = TimeoutMsOf(format, hasOwnLimit: false);
+        var timeoutMs = DefaultTimeout.OfPeriodic(format);
         _lastTimeout = new(format, timeoutMs);
         return timeoutMs;
     }

@@ -60,10 +60,11 @@ internal static class TaskFields
 
     public static readonly SecondsField Timeout = new("timeout", TimeoutMsFieldNumber, 100, 1800 * SecondMs)
     {
-        Doc = "The time limit for one attempt, including the connection.",
-        ByDefault = "600 for a periodic task that is due hourly or more rarely and has neither async nor a queue, and "
-            + "otherwise 30",
-        Default = 30 * SecondMs,
+        Doc = "How long the service may work on one attempt, including the connection. After a lost contact, the next "
+            + "attempt waits until this time is over.",
+        ByDefault = "120 for a one-time task, and 30 for a long job. For a periodic task, the time between its runs, "
+            + "from 30 to 600",
+        Default = DefaultTimeout.MinMs,
         StoresDefault = true,
         IsAlwaysShown = true,
     };

@@ -256,7 +256,7 @@ internal sealed class Scheduler : IAsyncDisposable
     public Task[] Start(CancellationToken stopping)
     {
         var lost = new LostSenders(_raft, _state, _liveness, _around.Dialer, _around.Peer, _time);
-        _firing.Claims.MayStillCall = lost.MayStillCall;
+        _firing.Claims.Lost = new() { MayStillCall = lost.MayStillCall, AliveUntilMs = lost.AliveUntilMs };
 
         // These have nothing to do until the lease has given this process a session.
         _firing.StartLoops();

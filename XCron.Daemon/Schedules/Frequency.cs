@@ -4,7 +4,7 @@ namespace XCron.Daemon.Schedules;
 
 /// <summary>
 /// Says how often a schedule is due at most. It looks only at the expression, so the answer does not depend on the
-/// date, the zone or a calendar. @after and @manual have no due times of their own, and give false.
+/// date, the zone or a calendar. @after and @manual have no due times of their own.
 /// </summary>
 /// <remarks>The applier asks whether a task is daily, so another answer to that needs a new cluster version.</remarks>
 internal static class Frequency
@@ -12,8 +12,19 @@ internal static class Frequency
     private const int HourSeconds = 3600;
     private const int DaySeconds = 24 * HourSeconds;
 
-    /// <summary>Whether its due times are at least an hour apart.</summary>
-    public static bool IsAtMostHourly(ISchedule schedule) => IsAtMostOnceIn(HourSeconds, schedule);
+    /// <summary>
+    /// The shortest time between two due times. It is exact only below an hour, and long.MaxValue for @after and
+    /// @manual.
+    /// </summary>
+    public static long ShortestGapMs(ISchedule schedule) => schedule switch
+    {
+        IntervalSchedule interval => interval.IntervalMs,
+        DelaySchedule delay => delay.DelayMs,
+        CrontabSchedule when IsAtMostOnceIn(HourSeconds, schedule) => HourSeconds * 1000L,
+        CrontabSchedule { Lines: var lines } => ShortestGapSeconds(lines) * 1000L,
+        IDerivedSchedule derived => ShortestGapMs(derived.Source),
+        _ => long.MaxValue,
+    };
 
     /// <summary>Whether no day has two due times. A day on which summer time begins counts as a whole day.</summary>
     public static bool IsAtMostDaily(ISchedule schedule) => IsAtMostOnceIn(DaySeconds, schedule);
@@ -27,6 +38,37 @@ internal static class Frequency
         IDerivedSchedule derived => IsAtMostOnceIn(seconds, derived.Source),
         _ => false,
     };
+
+    /// <summary>Assumes that all lines can be due on the same day.</summary>
+    private static int ShortestGapSeconds(IEnumerable<CrontabFields> lines)
+    {
+        const int MinuteSeconds = 60;
+        Span<ulong> secondsOfMinutes = stackalloc ulong[DaySeconds / MinuteSeconds];
+        foreach (var line in lines)
+        {
+            foreach (var hour in Sets.Members(line.Hours))
+            {
+                for (var minutes = line.Minutes; minutes != 0; minutes &= minutes - 1)
+                    secondsOfMinutes[(hour * 60) + BitOperations.TrailingZeroCount(minutes)] |= line.Seconds;
+            }
+        }
+
+        // The last time of the day before comes first.
+        var lastMinute = secondsOfMinutes.LastIndexOfAnyExcept(0UL);
+        var previous = (lastMinute * MinuteSeconds) + BitOperations.Log2(secondsOfMinutes[lastMinute]) - DaySeconds;
+        var shortest = DaySeconds;
+        for (var minute = 0; minute <= lastMinute && shortest > 1; minute++)
+        {
+            for (var seconds = secondsOfMinutes[minute]; seconds != 0; seconds &= seconds - 1)
+            {
+                var time = (minute * MinuteSeconds) + BitOperations.TrailingZeroCount(seconds);
+                shortest = Math.Min(shortest, time - previous);
+                previous = time;
+            }
+        }
+
+        return shortest;
+    }
 
     private static bool HasOneTimeInAnHour(CrontabFields line) =>
         BitOperations.IsPow2(line.Seconds) && BitOperations.IsPow2(line.Minutes);

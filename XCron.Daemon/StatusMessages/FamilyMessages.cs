@@ -86,7 +86,8 @@ internal static class FamilyMessages
             TitleOf(found, "is retrying", "are retrying", "在重试中"),
             Wording.Sentences(
                 new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"),
-                CauseMessages.OfSeveral(found) ?? LastAttemptOf(found)));
+                CauseMessages.OfSeveral(found) ?? LastAttemptOf(found),
+                found.UrlChanged ? null : LostContactMessages.Of(found.Detail)));
         if (found.CatchingUp)
         {
             return message.Advise(

@@ -39,6 +39,7 @@ internal static class RunMessages
             PauseOf(run),
             EndOfPause(run.PausedUntil, zone),
             WorkOf(run),
+            run.Cause is RunCauses.Failed or RunCauses.Retrying ? LostContactMessages.Of(run.Error) : null,
 
             // A chat cuts the end of a long message, so the texts of the service come after the cautions.
             LastFailureOf(run));

@@ -152,7 +152,10 @@ internal static class TaskProblems
     {
         EndTitle = static found => FamilyMessages.TitleOfEnd(found, "are no longer retrying", "已不在重试"),
         Page = static found => PageOfFamily(found, "retrying"),
-        IsNews = HasFurtherService,
+
+        // An outage can hide that a job is too long for its gateway, which needs another mend.
+        IsNews = static (found, reported) => HasFurtherService(found, reported)
+            || (LostContactMessages.Of(found.Detail) is not null && LostContactMessages.Of(reported.Detail) is null),
     });
 
     /// <summary>With endpoint, and the limit as detail.</summary>

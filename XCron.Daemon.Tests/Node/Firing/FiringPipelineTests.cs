@@ -57,39 +57,6 @@ internal sealed class FiringPipelineTests
         }
     }
 
-    [TestCase(600_000, 5, true, Description = "is not sent again while it may still work")]
-    [TestCase(600_000, 1, false)]
-    [TestCase(30_000, 5, false)]
-    public async Task A_slow_call_that_a_stop_cuts_off_waits_for_its_timeout(
-        long timeoutMs, int maxAttempts, bool waits, CancellationToken token)
-    {
-        var log = new MemoryLog();
-        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var target = new FakeTarget(async (_, cancellation) =>
-        {
-            Assert.That(CallbackStream.PassesLastCheck(null));
-            arrived.SetResult();
-            await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellation);
-            return new HttpResponseMessage(HttpStatusCode.OK);
-        });
-        await using var pipeline = NewPipeline(log, new CountingMetrics(), target);
-        log.AssignAll(Self);
-        var definition = Sample.Periodic("@every 24h");
-        definition.TimeoutMs = timeoutMs;
-        definition.MaxAttempts = maxAttempts;
-        var id = log.Create(1, NowMs, definition);
-        pipeline.StartLoops();
-        pipeline.StartTiming();
-        await arrived.Task.WaitAsync(token);
-
-        await pipeline.StopAsync(new CancellationToken(canceled: true));
-
-        var run = log.Tasks.Find(id)!.Run!;
-        Assert.That(
-            (run.State, run.RetryAtMs >= run.ClaimedMs + timeoutMs, run.LastAttempt?.Work),
-            Is.EqualTo(waits ? (RunState.AwaitingRetry, true, Work.Unknown) : (RunState.Claimed, false, (Work?)null)));
-    }
-
     [Test]
     public async Task Stuck_targets_delay_no_other(CancellationToken token)
     {

@@ -35,9 +35,6 @@ internal sealed class SteppedNode : IDisposable
         _firing = new FiringPipeline(
             replica.Tasks, proposer, maySend ?? (static () => true), Self, options, clock, new CountingMetrics(),
             NullLogger.Instance, seed, target);
-
-        // The attempts are made without the dispatcher, so they have no slots to give away.
-        _firing.Maker.TryMoveSlow = static _ => false;
         replica.Observe(_firing);
     }
 
@@ -93,7 +90,8 @@ internal sealed class SteppedNode : IDisposable
         foreach (var ticket in _unsent.ToArray())
         {
             var begun = ticket with { Request = _firing.Endpoints.Begin(ticket.Lane, SlotLimits.DefaultPerHost) };
-            if (await _firing.Maker.MakeAsync(begun, CancellationToken.None) is not SendOutcome.Postponed)
+            var outcome = await _firing.Maker.MakeAsync(begun, new OpenCall(), CancellationToken.None);
+            if (outcome is not SendOutcome.Postponed)
                 _unsent.Remove(ticket);
         }
     }

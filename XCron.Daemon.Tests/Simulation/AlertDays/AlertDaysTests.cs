@@ -5,8 +5,8 @@ namespace XCron.Daemon.Tests.Simulation.AlertDays;
 internal sealed class AlertDaysTests
 {
     /// <summary>To read a day that fails, use <see cref="AlertDaysCommand"/> with --story.</summary>
-    [TestCase(1, 8)]
-    [TestCase(9, 92, Category = "Release")]
+    [TestCase(1, 12)]
+    [TestCase(13, 88, Category = "Release")]
     public void The_alerts_of_random_days_keep_the_rules(int from, int seeds)
     {
         var days = Enumerable.Range(from, seeds)

@@ -23,7 +23,7 @@ internal sealed record GatewayPlan(Gateway Gateway, int Nodes, long LengthMs)
     /// <summary>The status of a bad run. 0 means that it kills its worker.</summary>
     public int StatusOfBadRun { get; init; } = 404;
 
-    /// <summary>One seed in four is a whole day on one node. The others are an hour, with nodes that die.</summary>
+    /// <summary>One seed in four is a whole day on one node. The others are shorter, and their nodes die.</summary>
     public static GatewayPlan Draw(int seed)
     {
         var random = new Random(seed);
@@ -31,7 +31,8 @@ internal sealed record GatewayPlan(Gateway Gateway, int Nodes, long LengthMs)
         var gateway = OneOf(Gateway.All);
         if (random.Next(2) == 0)
             gateway = gateway with { LimitMs = OneOf(10_000, 15_000, 30_000, 100_000) };
-        var plan = new GatewayPlan(gateway, seed % 4 == 1 ? 3 : 1, isDay ? 25 * HourMs : 80 * MinuteMs)
+        var lengthMs = isDay ? 25 * HourMs : seed % 8 == 5 ? 20 * MinuteMs : 80 * MinuteMs;
+        var plan = new GatewayPlan(gateway, Nodes: seed % 4 == 1 ? 3 : 1, lengthMs)
         {
             Seed = seed, StatusOfBadRun = OneOf(0, 404, 500, 503),
         };

@@ -17,10 +17,13 @@ internal sealed class GatewayStory
 
     private GatewayStory(GatewayPlan plan)
     {
-        // A day would take too long with the usual heartbeats.
-        var stretch = plan.LengthMs > 2 * GatewayPlan.HourMs ? 30 : 1;
+        // A long story would take too long with the usual heartbeats, and a single node needs none.
+        var stretch = plan.LengthMs > 2 * GatewayPlan.HourMs ? 60 : plan.Nodes == 1 ? 5 : 1;
         _plan = plan;
-        _cluster = SimulatedCluster.Form(plan.Seed, plan.Nodes, stretch: stretch, snapshotLogBytes: 2_000_000);
+
+        // With delays, the simulated network reorders the proposals of a follower, which real connections never do.
+        _cluster = SimulatedCluster.Form(
+            plan.Seed, plan.Nodes, delayMs: 0, stretch: stretch, snapshotLogBytes: 2_000_000);
         _startMs = ((_cluster.NowMs / GatewayPlan.MinuteMs) + 5) * GatewayPlan.MinuteMs;
     }
 
@@ -135,7 +138,8 @@ internal sealed class GatewayStory
         var machine = open.Count == 0
             ? _cluster.Leader
             : _cluster.World.Machines.Single(one => one.Process!.Session == open[0].Call.Sender);
-        foreach (var (_, work) in open.Where(one => one.Call.Sender == machine.Process!.Session))
+        var session = machine.Process!.Session;
+        foreach (var (_, work) in open.Where(one => one.Call.Sender == session))
             Leave(work, NowMs);
 
         // The other nodes of a cluster take over, so its work does not wait for the restart.

@@ -123,10 +123,12 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets) : IDispos
     {
         if (field.Path == TaskFields.Timeout.Path)
         {
+            if (task.Options.ContainsKey("async"))
+                return field.Json == SecondsField.Text(DefaultTimeout.MinMs);
+
             // The default of a follower depends on its chain, so its timeout is always written.
-            var hasOwnLimit = task.Options.ContainsKey("async") || task.Options.ContainsKey("queue");
-            return (hasOwnLimit || ScheduleParser.ReadAfter(task.Format) is null)
-                && field.Json == SecondsField.Text(TaskDefaults.TimeoutMsOf(task.Format, hasOwnLimit));
+            return ScheduleParser.ReadAfter(task.Format) is null
+                && field.Json == SecondsField.Text(DefaultTimeout.OfPeriodic(task.Format));
         }
 
         // Without max_attempts, the task would get retry.for.

@@ -26,7 +26,7 @@ internal static partial class TaskOptions
         new("--header") { HelpName = "NAME:VALUE", Description = "A further header. Can be repeated" };
 
     private static readonly Option<string> Timeout =
-        Options.Text("--timeout", "DURATION", "For one attempt. Default: 10m if it runs at most hourly, else 30s");
+        Options.Text("--timeout", "DURATION", "For one attempt. Default: 2m, or the time between runs up to 10m");
 
     private static readonly Option<string> Attempts =
         Options.Text("--attempts", "N", "How often a run is tried, in place of --retry-for");

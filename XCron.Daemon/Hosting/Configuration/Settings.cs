@@ -170,7 +170,7 @@ internal static class Settings
         "callback.max_per_host", SlotLimits.DefaultPerHost, ValueKinds.WholeNumber(1, SlotWarnings.MaxSetting),
         "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
         + "to others. With the default, a queue with a higher max_concurrent gets that many. At most max_concurrent. "
-        + "A periodic task with a timeout of 10 minutes and no queue counts for both limits only for 30 s.");
+        + "A callback counts for both limits only in its first 30 s. To limit longer work, use a queue.");
 
     public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
         "callback.default_retry_for", ApiSettings.UsualRetryFor, ValueKinds.SecondsOrZero(1, 2_592_000),

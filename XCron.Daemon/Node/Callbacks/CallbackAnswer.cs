@@ -20,9 +20,6 @@ internal sealed record CallbackAnswer
     /// <summary>The shortest wait before the next attempt that the target requested, or 0.</summary>
     public long RetryAfterMs { get; init; }
 
-    /// <summary>Until when the service may still work on this attempt, so that no retry begins before. Or 0.</summary>
-    public long MayWorkUntilMs { get; init; }
-
     /// <summary>The run gets no further attempt. The target does not want one, or may have done the work.</summary>
     public bool IsFinal { get; init; }
 

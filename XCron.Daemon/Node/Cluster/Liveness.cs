@@ -9,8 +9,8 @@ namespace XCron.Daemon.Node.Cluster;
 /// <summary>
 /// Watches the sessions of the other processes and remembers when this process applied the last renewal of each. If a
 /// session is not renewed in time, it ends that session, and other nodes get its shards. Every process does this.
-/// Register it as an observer of the state before the node starts. Thread-safe. It remembers one session per node that
-/// was a member since this process started.
+/// Register it as an observer of the state before the node starts. Thread-safe. It remembers the last two sessions of
+/// each node that was a member since this process started.
 /// </summary>
 internal sealed class Liveness(
     IRaftAccess raft, ITaskReader tasks, Lease lease, TimeSpan ownerTimeout, TimeProvider time, PeersTrace trace)
@@ -22,6 +22,9 @@ internal sealed class Liveness(
     private static readonly TimeSpan RoughlyEqual = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<NodeId, HeardSession> _heard = new();
+
+    // For each node, the session that its last restart has ended.
+    private readonly ConcurrentDictionary<NodeId, LiveSession> _former = new();
 
     private readonly ConcurrentDictionary<NodeId, ClockWatch> _clocks = new();
 
@@ -65,6 +68,15 @@ internal sealed class Liveness(
 
     public HeardSession? Find(NodeId id) => _heard.GetValueOrDefault(id);
 
+    /// <summary>A session with its last renewal, also if it has ended. Null if this process does not know it.</summary>
+    public LiveSession? FindLastRenewed(OwnerSession session)
+    {
+        var known = Find(session.Node)?.Session;
+        if (known?.Session != session)
+            known = _former.GetValueOrDefault(session.Node);
+        return known?.Session == session ? known : null;
+    }
+
     /// <summary>Whether this process has not heard a node for longer than its session holds, or never.</summary>
     public bool IsSilent(NodeId id) => Find(id) is not { } heard || HasRunOut(heard);
 
@@ -83,6 +95,8 @@ internal sealed class Liveness(
             ClockOffsetError = trip / 2,
         };
         var id = session.Session.Node;
+        if (Find(id) is { } previous && previous.Session.Session != session.Session)
+            _former[id] = previous.Session;
         _heard[id] = heard;
         if (!lease.MaySend)
             return;

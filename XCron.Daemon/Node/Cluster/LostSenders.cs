@@ -32,6 +32,16 @@ internal sealed class LostSenders(
         return time.GetElapsedTime(heard?.Timestamp ?? _start) < mayHaveSentFor + timeout;
     }
 
+    /// <summary>
+    /// Until when a session had the right to send, by its own clock. long.MaxValue if that is not known, as on a single
+    /// node, which needs no renewals.
+    /// </summary>
+    public long AliveUntilMs(OwnerSession lost)
+    {
+        var last = raft.Membership.Members.Length == 1 ? null : liveness.FindLastRenewed(lost)?.LastRenewal;
+        return last is null ? long.MaxValue : last.NowMs + last.HoldMs;
+    }
+
     public async Task RunAsync(CancellationToken stopping)
     {
         while (true)

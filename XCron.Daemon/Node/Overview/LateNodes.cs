@@ -38,9 +38,8 @@ internal sealed class LateNodes
         _lateNodes = nodes;
         foreach (var ((_, host), claims) in ReadClaims())
         {
-            // The oldest claims have the slots of the host, and the other claims wait.
             var hostSlots = slots.OfHost(claims.Max(static claim => claim.QueueSlots));
-            _withoutSlot.UnionWith(claims.Order().Skip(hostSlots).Select(static claim => claim.Task));
+            _withoutSlot.UnionWith(FindWithoutSlot(claims, hostSlots));
             if (claims.Count >= hostSlots)
                 _fullHosts.Add(host);
         }
@@ -92,25 +91,41 @@ internal sealed class LateNodes
         return _lateNodes.Contains(run.ClaimedBy.Node.Value) ? run : null;
     }
 
-    private Dictionary<(ulong Node, uint Host), List<(long AtMs, TaskId Task, int QueueSlots)>> ReadClaims()
+    /// <summary>
+    /// The oldest claims have got the slots of the host first. A slow call frees its slot after 30 s, and then only
+    /// half of the slots are used, unless a queue limits the calls.
+    /// </summary>
+    private IEnumerable<TaskId> FindWithoutSlot(List<Claim> claims, int hostSlots)
     {
-        Dictionary<(ulong, uint), List<(long, TaskId, int)>> all = [];
+        var freedMs = new List<long>(claims.Count);
+        foreach (var claim in claims.OrderBy(static claim => (claim.AtMs, claim.Task)))
+        {
+            var slots = claim.QueueSlots > 0 ? hostSlots : Math.Max(1, hostSlots / 2);
+            var sentMs = freedMs.Count < hostSlots ? claim.AtMs : Math.Max(claim.AtMs, freedMs[^slots]);
+            if (sentMs > _nowMs)
+                yield return claim.Task;
+            freedMs.Add(claim.MayBeSlow && sentMs <= _nowMs ? sentMs + SlowCalls.SlowAfterMs : long.MaxValue);
+        }
+    }
+
+    private Dictionary<(ulong Node, uint Host), List<Claim>> ReadClaims()
+    {
+        Dictionary<(ulong, uint), List<Claim>> all = [];
         using var scan = new TaskScan(_tasks) { DueByMs = _lateByMs };
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
             if (FindClaimed(task) is not { } run)
                 continue;
-
-            // A slow call has no slot of its host, and waits for none.
-            if (SlowCalls.ArePossible(task.Definition) && _nowMs - run.ClaimedMs > SlowCalls.SlowAfterMs)
-                continue;
             var key = (run.ClaimedBy.Node.Value, TargetId.OfUrl(task.Definition.Utf8Url).Host);
             ref var claims = ref CollectionsMarshal.GetValueRefOrAddDefault(all, key, out _);
             claims ??= [];
-            claims.Add((run.ClaimedMs, task.Id, _tasks.Queues.Of(task.Definition)?.Limits.MaxConcurrent ?? 0));
+            var queueSlots = _tasks.Queues.Of(task.Definition)?.Limits.MaxConcurrent ?? 0;
+            claims.Add(new(run.ClaimedMs, task.Id, queueSlots, SlowCalls.ArePossible(task.Definition)));
         }
 
         return all;
     }
+
+    private readonly record struct Claim(long AtMs, TaskId Task, int QueueSlots, bool MayBeSlow);
 }

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -157,7 +158,8 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
         Math.Abs(nowMs - timeMs) < RecentAttempts.KeptQuarters * quarterMs;
 
     /// <summary>A refusal, a timeout or the error of a gateway says nothing about the run that has got it.</summary>
-    private static bool WasTaken(FinishedRun failure) => failure.HttpStatus is not (0 or 429 or 502 or 503 or 504);
+    private static bool WasTaken(TaskRecord task, FinishedRun failure) =>
+        AttemptFailure.Of(task, failure) == FailureKind.ErrorResponse;
 
     private static void ForgetIdle(Dictionary<uint, RecentAttempts> services, long nowMs, long quarterMs)
     {
@@ -210,7 +212,7 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
             _notes[task.Id] = notes with
             {
                 WasLastAlone = false,
-                WasLastTakenRetry = run.IsFailing && WasTaken(failure),
+                WasLastTakenRetry = run.IsFailing && WasTaken(task, failure),
                 IsComparedWithHost = isComparedWithHost,
             };
         }

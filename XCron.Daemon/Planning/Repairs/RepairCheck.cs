@@ -191,8 +191,15 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         if (stop is not null)
             return new(stop.Outcome) { Error = new(ApiCode.Conflict, ActionRefusals.OnlyByName(stop.Text)) };
 
-        Wording?[] warnings = [WhyNotNeeded(time), .. objections.Select(static objection => objection.Text)];
+        Wording?[] warnings =
+            [WhyNotNeeded(time), .. objections.Select(static objection => objection.Text), FindWorkInProgress(time)];
         return new(opens ? RepairOutcome.Opens : RepairOutcome.Hastens) { Warnings = [.. warnings.OfType<Wording>()] };
+    }
+
+    private Wording? FindWorkInProgress(TimeAccount time)
+    {
+        var untilMs = AttemptFailure.MayWorkUntilMs(Task, time.Latest?.Open?.LastAttempt ?? time.Latest?.Ended);
+        return untilMs > nowMs ? RunWarnings.MayWorkUntil(FormatTime(untilMs)) : null;
     }
 
     /// <summary>

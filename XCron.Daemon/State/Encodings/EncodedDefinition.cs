@@ -19,9 +19,6 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>How many runs a task remembers unless it has keep_runs.</summary>
     public const int DefaultKeptRuns = 20;
 
-    /// <summary>The default timeout of a task that runs rarely. After 30 s, a nightly job would start again.</summary>
-    public const long LongTimeoutMs = 10 * 60 * 1000;
-
     public ReadOnlySpan<byte> Bytes { get; } = bytes;
 
     /// <summary>Whether there is no definition, as before a create and after a delete.</summary>

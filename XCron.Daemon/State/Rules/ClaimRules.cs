@@ -20,7 +20,7 @@ internal static class ClaimRules
 
     public static void RequireKnown(ClaimRun claim)
     {
-        if (claim.Action is < ClaimAction.Start or > ClaimAction.KeepFailed)
+        if (claim.Action is < ClaimAction.Start or > ClaimAction.WaitOut)
             throw new InvalidDataException($"This version does not know the claim action {(int)claim.Action}.");
         if (claim.Reason is < SkipReason.Unspecified or > SkipReason.Dismissed)
             throw new InvalidDataException($"This version does not know the reason {(int)claim.Reason} to skip.");
@@ -76,6 +76,7 @@ internal static class ClaimRules
             ClaimAction.StartBeside => DueRules.StartBeside(record, claim, session, nowMs, version),
             ClaimAction.Retry => Retry(record, claim, session, nowMs),
             ClaimAction.Reclaim => Reclaim(record, claim, session, owners, nowMs),
+            ClaimAction.WaitOut => WaitOut(record, claim, owners, nowMs),
             ClaimAction.GiveUp => GiveUp(record, claim, owners, nowMs),
             ClaimAction.Queue => DueRules.Queue(record, claim, nowMs),
             ClaimAction.SkipDue => DueRules.SkipDue(record, claim, session, nowMs),
@@ -103,9 +104,10 @@ internal static class ClaimRules
     /// </summary>
     private static TaskRecord? Retry(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
     {
-        if (RunOf(record, claim) is not { IsUnderWay: false } run || run.RetryAtMs > nowMs)
+        if (RunOf(record, claim) is not { IsUnderWay: false } run)
             return null;
-        if (run.IsHeldBy(isPaused: record.Phase == TaskPhase.Paused))
+        var isDue = run.RetryAtMs <= nowMs || (run.MayBeWoken && run.EarliestRetryMs <= nowMs);
+        if (!isDue || run.IsHeldBy(isPaused: record.Phase == TaskPhase.Paused))
             return null;
 
         var mustWaitForOtherRun = record.Runs.CountUnderWay() != 0 && record.Definition.Overlap != Overlap.Allow;
@@ -129,6 +131,19 @@ internal static class ClaimRules
         LostRunOf(record, claim, owners, nowMs) is { IsHeld: false } run && MaySendAgain(record, run)
             ? NextAttempt(record, WorkRules.Lose(run, nowMs), session, nowMs)
             : null;
+
+    /// <summary>
+    /// Records that a lost attempt has lost contact with its service. The run frees its slot, and waits for its retry.
+    /// The attempt may never have been sent, so it does not count towards max_attempts.
+    /// </summary>
+    private static TaskRecord? WaitOut(TaskRecord record, ClaimRun claim, Ownership owners, long nowMs)
+    {
+        if (LostRunOf(record, claim, owners, nowMs) is not { State: RunState.Claimed, Job: null } run)
+            return null;
+        var failed = WorkRules.Fail(run, WorkRules.LostAttemptOf(run, nowMs));
+        var waiting = failed.AwaitRetry(claim.RetryAtMs, mayBeAccepted: false);
+        return record.WithRun(waiting with { Failures = run.Failures });
+    }
 
     /// <summary>
     /// Handles a lost attempt that cannot be sent again now. For example, a node dies while it sends Monday's run, and

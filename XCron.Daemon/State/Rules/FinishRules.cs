@@ -33,7 +33,11 @@ internal static class FinishRules
         var addsAddress = attempt.Address.Length > 0 && run.Job is { Address: "" };
         if (addsAddress)
             run = JobRules.WithAddress(run, attempt.Address);
-        if (!run.IsAttempt(attempt.Attempt, session))
+
+        // A node that was only cut off can come back with the success of an attempt that its new owner is waiting out.
+        var isLateSuccess = attempt.Outcome == AttemptOutcome.Succeeded && WorkRules.WaitsOutLostNode(run)
+            && version.Has(Rule.LostContact);
+        if (!run.IsAttempt(attempt.Attempt, session) && !isLateSuccess)
             return addsAddress ? record.WithRun(run) : null;
 
         return attempt.Outcome switch
@@ -77,7 +81,8 @@ internal static class FinishRules
 
         // Without a clear response, a worker may have the long job, so its token must stay valid.
         var mayBeAccepted = attempt.HttpStatus == NoResponse || isUnreported;
-        return record.WithRun(WorkRules.Fail(run, result).AwaitRetry(attempt.RetryAtMs, mayBeAccepted));
+        var waiting = WorkRules.Fail(run, result).AwaitRetry(attempt.RetryAtMs, mayBeAccepted);
+        return record.WithRun(waiting with { EarliestRetryMs = attempt.EarliestRetryMs });
     }
 
     private static FinishedRun ResultOf(

@@ -115,7 +115,10 @@ internal static class JobRules
         // The state has no random numbers, so the jitter is derived from the task's id and the time.
         const int Steps = 1000;
         var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
-        var failed = new RetryTime.Attempt(StartMs: run.ClaimedMs, EndMs: nowMs, Work: work);
+        var failed = new RetryTime.Attempt(StartMs: run.ClaimedMs, EndMs: nowMs)
+        {
+            IsOfWorker = true, MayHaveLeftWorker = work >= Work.Unknown,
+        };
         return RetryTime.Of(EncodedDefinition.Decode(record.DefinitionBytes), record, run, failed, chance);
     }
 

@@ -125,6 +125,7 @@ internal static class OrderRules
             Body = version.Has(Rule.RetriesTakeNewBodies) ? null : run.Body,
             IsHeld = false,
             RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
+            EarliestRetryMs = 0,
             RetrySinceMs = 0,
             IsByHand = run.IsByHand || becomesByHand,
             IsReopened = run.IsReopened || becomesByHand,

@@ -62,7 +62,8 @@ internal static class RetryWindow
 
     /// <summary>
     /// Ends the hold of a pause. retry.for counts anew, so that the run gets another attempt however long the pause
-    /// was. In a periodic task, that attempt is due at once, because the next due time would end the run.
+    /// was. In a periodic task, that attempt is due at once, because the next due time would end the run. It only waits
+    /// while the service may still be working on the previous one.
     /// </summary>
     public static OpenRun Resume(TaskRecord task, OpenRun run, long nowMs, ClusterVersion version)
     {
@@ -70,11 +71,12 @@ internal static class RetryWindow
             return run with { IsHeld = false };
 
         var isEndedByNextTime = task.Definition.Type == TaskType.Periodic && !task.Ordering.RetriesPastNextTime;
+        var busyUntilMs = version.Has(Rule.LostContact) ? AttemptFailure.MayWorkUntilMs(task, run.LastAttempt) : 0;
         return run with
         {
             IsHeld = false,
             RetrySinceMs = Math.Max(nowMs, (run.LastAttempt?.EndMs ?? 0) + 1),
-            RetryAtMs = isEndedByNextTime ? Math.Min(run.RetryAtMs, nowMs) : run.RetryAtMs,
+            RetryAtMs = isEndedByNextTime ? Math.Min(run.RetryAtMs, Math.Max(nowMs, busyUntilMs)) : run.RetryAtMs,
         };
     }
 
@@ -218,7 +220,7 @@ internal static class RetryWindow
 
         OpenRun CarryRun(OpenRun run)
         {
-            run = NoteFailure(before.Runs.Find(run.Sequence), run, after.Definition.Type);
+            run = NoteFailure(before.Runs.Find(run.Sequence), run, after, version);
             return after.Phase == TaskPhase.Paused && BecomesHeld(run) ? run with { IsHeld = true } : run;
         }
 
@@ -236,7 +238,7 @@ internal static class RetryWindow
         }
     }
 
-    private static OpenRun NoteFailure(OpenRun? before, OpenRun run, TaskType type)
+    private static OpenRun NoteFailure(OpenRun? before, OpenRun run, TaskRecord task, ClusterVersion version)
     {
         if (before is null || run.LastAttempt is not { } failed)
             return run;
@@ -245,10 +247,14 @@ internal static class RetryWindow
         if (!hasJustFailed)
             return run;
 
-        // A one-time task counts only the responses that must_report has refused, as its old log entries did.
-        var isUnknown = type == TaskType.Periodic
-            ? failed.Work >= Work.Unknown
-            : failed is { HttpStatus: >= 200 and < 300, Work: Work.Unknown };
+        bool isUnknown;
+        if (version.Has(Rule.LostContact))
+            isUnknown = AttemptFailure.MayGoOn(AttemptFailure.Of(task, failed), failed.Work);
+        else if (task.Definition.Type == TaskType.Periodic)
+            isUnknown = failed.Work >= Work.Unknown;
+        else // Only the responses that must_report has refused count here.
+            isUnknown = failed is { HttpStatus: >= 200 and < 300, Work: Work.Unknown };
+
         return run with
         {
             FailingSinceMs = run.FailingSinceMs != 0 ? run.FailingSinceMs : failed.StartMs,

@@ -139,9 +139,11 @@ internal static class RunEnding
 
     /// <summary>Whether a run may get another attempt after a failure, if its task's retry has one left.</summary>
     /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
-    public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version, bool hasFallback)
+    public static bool MayRetry(
+        TaskRecord record, OpenRun run, ClusterVersion version, bool hasFallback, bool hasLostContact = false)
     {
-        if (HasNextCome(record, run, version) || (hasFallback && RetryTime.IsLastBeforeFallback(record, run)))
+        var leavesItToFallback = hasFallback && RetryTime.IsLastBeforeFallback(record, run, hasLostContact);
+        if (HasNextCome(record, run, version) || leavesItToFallback)
             return false;
         if (version.Has(Rule.RetriesObeyPeople) && run.Marks.HasFlag(RunMarks.Dismissed))
             return false;

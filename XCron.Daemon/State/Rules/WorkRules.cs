@@ -61,6 +61,10 @@ internal static class WorkRules
     public static FinishedRun LostAttemptOf(OpenRun run, long nowMs) =>
         run.EndedAs(RunStatus.Failed, nowMs) with { Error = Lost, Work = Work.Unknown };
 
+    /// <summary>Whether the run waits for its retry because the node of its last attempt was lost.</summary>
+    public static bool WaitsOutLostNode(OpenRun run) =>
+        run is { State: RunState.AwaitingRetry, Job: null } && run.LastAttempt?.Error == Lost;
+
     /// <summary>The end of a run that is cancelled now, with the work that its current attempt may have done.</summary>
     public static FinishedRun AsCancelled(OpenRun run, long endMs) =>
         run.EndedAs(RunStatus.Cancelled, endMs) with { Work = OfAbandoned(run) };

@@ -59,6 +59,15 @@ internal sealed record OpenRun
     /// <summary>The earliest time for the next claim, or 0 if the run waits for no time.</summary>
     public long RetryAtMs { get; init; }
 
+    /// <summary>
+    /// When an outage ends, the owner may claim the retry before <see cref="RetryAtMs"/>, but not before this time. It
+    /// covers Retry-After, and the timeout after a lost contact. 0 if the run keeps its retry time in any case.
+    /// </summary>
+    public long EarliestRetryMs { get; init; }
+
+    /// <summary>Whether it waits for a retry that the end of an outage can bring forward.</summary>
+    public bool MayBeWoken => State == RunState.AwaitingRetry && EarliestRetryMs != 0;
+
     public FinishedRun? LastAttempt { get; init; }
 
     /// <summary>
@@ -120,7 +129,7 @@ internal sealed record OpenRun
     /// </summary>
     public long RetrySinceMs { get; init; }
 
-    /// <summary>For a periodic task: how many of its attempts have ended without showing what was done.</summary>
+    /// <summary>How many of its attempts have lost contact with the service, or with its worker.</summary>
     public int UnknownAttempts { get; init; }
 
     /// <summary>Whether a pause has held its retry, and no attempt has ended since the resume.</summary>
@@ -300,6 +309,7 @@ internal sealed record OpenRun
         ClaimedBy = session,
         ClaimedMs = nowMs,
         RetryAtMs = 0,
+        EarliestRetryMs = 0,
         IsUnsent = IsUnsent || isSentAtMostOnce,
         IsReturned = false,
         IsUrlChanged = false,

@@ -60,6 +60,8 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     public bool HaveAllOwnBodies => AreAll(static run => run.HasOwnBody);
 
+    public bool MayBeWoken => Array.Exists(All, static run => run.MayBeWoken);
+
     public bool HasOwnBody => Array.Exists(All, static run => run.HasOwnBody);
 
     /// <summary>Whether a run had failed, and is open for more attempts.</summary>

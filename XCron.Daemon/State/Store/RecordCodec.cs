@@ -195,6 +195,7 @@ internal static class RecordCodec
         fields.Number(OpenRunMessage.FailingSinceMsFieldNumber, run.FailingSinceMs);
         fields.Number(OpenRunMessage.RetrySinceMsFieldNumber, run.RetrySinceMs);
         fields.Number(OpenRunMessage.UnreportedFieldNumber, run.UnknownAttempts);
+        fields.Number(OpenRunMessage.EarliestRetryMsFieldNumber, run.EarliestRetryMs);
         fields.End(start);
     }
 
@@ -256,6 +257,7 @@ internal static class RecordCodec
             FailingSinceMs = fields.Number(OpenRunMessage.FailingSinceMsFieldNumber),
             RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
             UnknownAttempts = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
+            EarliestRetryMs = fields.Number(OpenRunMessage.EarliestRetryMsFieldNumber),
             State = StoredRunState.StateOf(session, hasBegun),
         };
         fields.RequireEnd("an open run");

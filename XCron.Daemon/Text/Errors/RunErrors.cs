@@ -17,6 +17,9 @@ internal static class RunErrors
     public static readonly RunError RetryAfterCut =
         new(null, "#; Retry-After was cut short", "{0}；Retry-After 已被缩短");
 
+    public static readonly RunError LostContact =
+        new(null, "#; contact was lost after * s", "{0}；{1} 秒后失去联系");
+
     public static readonly RunError ConnectionRefused = new("connection_refused", "connection refused", "连接被拒绝");
 
     public static readonly RunError ConnectionReset = new("connection_reset", "connection reset", "连接被重置");
@@ -162,6 +165,7 @@ internal static class RunErrors
         "in_doubt", "xcron hung up after * s (callback.timeout), before the end of the response",
         "{0} 秒后（callback.timeout）响应仍未结束，xcron 已断开连接");
 
+    /// <summary>Only release 0.11 has stored this.</summary>
     public static readonly RunError NodeStopped = new(
         "node", "the node stopped before the response (drain_timeout)", "节点在收到响应之前停止（drain_timeout）");
 
@@ -174,8 +178,8 @@ internal static class RunErrors
     /// <summary>The entries that are not in the frozen list of patterns. They are tried after that list.</summary>
     public static readonly RunError[] Added =
     [
-        RetryAfterCut, BeforeRestore, HttpStatus, HungUp, NodeStopped, OwnCertificateExpired, StoppingTooLong,
-        MayHaveBeenSentCut,
+        RetryAfterCut, LostContact, BeforeRestore, HttpStatus, HungUp, NodeStopped, OwnCertificateExpired,
+        StoppingTooLong, MayHaveBeenSentCut,
     ];
 }
 

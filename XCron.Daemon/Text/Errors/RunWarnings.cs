@@ -25,6 +25,11 @@ internal static class RunWarnings
     public static Wording PastDeadline(object? time) =>
         new("The deadline of this run passed at {0}.", "这次执行的最晚开始时间 {0} 已过。", time);
 
+    public static Wording MayWorkUntil(object? time) => new(
+        "The last attempt has lost contact, and the service may still be working on it until {0}. This attempt is "
+            + "sent at once.",
+        "上一次尝试失去了联系，服务在 {0} 之前可能仍在处理。这次尝试会立即发出。", time);
+
     public static readonly Wording PausedByPerson = new(
         "A person has paused the task. If the work is done by hand, this run does it a second time.",
         "有人暂停了任务。如果工作已手工完成，这次执行会造成重复。");

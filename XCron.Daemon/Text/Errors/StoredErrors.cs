@@ -144,6 +144,14 @@ internal static class StoredErrors
         var found => found,
     };
 
+    /// <summary>The values of a text that adds to an error, wherever it stands among such texts. Or null.</summary>
+    public static string[]? Find(string? error, RunError addition) => Read(error) switch
+    {
+        var (entry, values) when entry == addition => values,
+        ({ Kind: null } around, var values) => Find(values[around.Marks.IndexOf('#')], addition),
+        _ => null,
+    };
+
     public static bool Is(string? error, RunError entry) => CauseOf(error)?.Entry == entry;
 
     /// <summary>A stable word without the values, such as timeout or http_500. Null if there is no error.</summary>

@@ -105,9 +105,10 @@ internal sealed class ApplyTests
 
         Assert.That(created.Text, Does.Not.Contain("secret"));
         Assert.That(answer.Data.GetProperty("changes")[0].GetRawText(), Is.EqualTo("""
-            {"kind":"task","name":"a","action":"update","fields":["format","callback.headers.Authorization"],
-            "before":{"format":"@every 1m","callback.headers.Authorization":"***"},
-            "after":{"format":"@every 5m","callback.headers.Authorization":"***"},
+            {"kind":"task","name":"a","action":"update",
+            "fields":["format","callback.headers.Authorization","callback.timeout"],
+            "before":{"format":"@every 1m","callback.headers.Authorization":"***","callback.timeout":60},
+            "after":{"format":"@every 5m","callback.headers.Authorization":"***","callback.timeout":300},
             "next_run_before":"1800000060","next_run_after":"1800000300"}
             """.ReplaceLineEndings("")));
         Assert.That(_world.LogLength, Is.EqualTo(entries));

@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -10,7 +11,7 @@ internal sealed class RetryPolicyTests
 {
     private const long End = 1_700_000_000_000;
     private static readonly CallbackAnswer Failed = new() { IsOk = false, HttpStatus = 500 };
-    private readonly RetryPolicy _policy = new(new Random(7));
+    private readonly RetryPolicy _policy = new(new Outages(), new Random(7));
 
     [TestCase(0, 1000)]
     [TestCase(1, 2000)]

@@ -118,7 +118,10 @@ internal static class RunTables
         .Time("retry_since", run => run.RetrySinceMs, (run, value) => run.RetrySinceMs = value)
             .Doc("From when retry.for counts. If this is missing, it counts from the next failed attempt.")
         .Integer("unreported", MaxAttempts, run => run.Unreported, (run, value) => run.Unreported = value)
-            .Doc("For a periodic task: how many attempts have ended without showing what was done.")
+            .Doc("How many attempts have lost contact with the service.")
+        .Time("earliest_retry_time", run => run.EarliestRetryMs, (run, value) => run.EarliestRetryMs = value)
+            .OnlyInBackups()
+            .Doc("The end of an outage can bring its next attempt forward, but not to before this time.")
         .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
     /// <summary>Adds a flag for each bit of <see cref="RunMarks"/>.</summary>

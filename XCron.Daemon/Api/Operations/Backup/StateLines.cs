@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -9,10 +10,9 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// <summary>Writes the state of one moment as a backup or an export, as fast as the destination takes it.</summary>
 internal static class StateLines
 {
-    /// <summary>The first line of a backup.</summary>
+    /// <summary>The first line of a backup. <see cref="WriteAsync"/> adds its version.</summary>
     public static BackupHeader HeaderOf(long nowMs, string release, IEnumerable<LostBackup> lost) => new()
     {
-        Version = BackupLines.Version,
         TimeMs = nowMs,
         Release = release,
         Lost = [.. lost.Select(static backup => backup.Cluster).TakeLast(BackupHeader.MaxLost)],
@@ -27,6 +27,8 @@ internal static class StateLines
         var counts = new BackupFormat.LastLine();
         if (header is not null)
         {
+            var isUpgraded = ClusterVersions.Read(view.Header.Version) > ClusterVersions.Floor;
+            header.Version = isUpgraded ? BackupLines.Version : BackupLines.FloorVersion;
             BackupHeader.Table.Write(writer, header);
             await writer.EndLineAsync(cancellationToken);
         }

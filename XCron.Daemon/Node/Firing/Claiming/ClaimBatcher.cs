@@ -8,7 +8,6 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -80,7 +79,7 @@ internal sealed class ClaimBatcher(
     /// <summary>
     /// The host sets this before the loop starts. By default, no request of an ended session is open.
     /// </summary>
-    public LostSenderCheck MayStillCall { get; set; } = static (_, _) => false;
+    public LostClaims Lost { get; set; } = new();
 
     /// <summary>How many attempts would start at once if they were granted now, even if all go to one host.</summary>
     private int FreeSlots => Math.Min(options.MaxPerHost, options.Slots.Kept) - load.UnfinishedAttempts;
@@ -152,7 +151,7 @@ internal sealed class ClaimBatcher(
             if (record is null || !owners.MayClaim(self, record))
                 _releases.Add(new ClaimRelease(turn.Id, record?.Revision ?? 0, nowMs + AgainMs, IsWaiting: true));
             else if (debts < maxDebts || !TryPutOff(record, turn, nowMs))
-                debts += PlanOne(record, owners, nowMs, turn, command);
+                debts += PlanOne(load.Outages.WithTurns(record, nowMs), owners, nowMs, turn, command);
         }
 
         return command;
@@ -179,14 +178,16 @@ internal sealed class ClaimBatcher(
         {
             var terms = record.Definition.Terms;
             var claim = WaitsForMemory(record, nowMs) ? null : FindClaim(record, terms, owners, nowMs, turn);
-            if (claim is null || IsSlotInUse(record, claim))
+            if (claim is null || Lost.IsSlotInUse(record, claim))
             {
-                var dependsOnOthers = record.Runs.HasAttemptToTakeOver(self) || record.Ordering.WaitsForEarlierTimes;
+                var dependsOnOthers = record.Runs.HasAttemptToTakeOver(self) || record.Runs.MayBeWoken
+                    || record.Ordering.WaitsForEarlierTimes;
                 var waitMs = dependsOnOthers ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
                 return 0;
             }
 
+            Lost.WaitOutIfAtWork(record, claim, nowMs, tasks.Version);
             claim.Sending = AnnouncesSending(record, claim, command);
             if (terms.IsAsync && ClaimRules.OpensAttempt(claim.Action))
                 claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
@@ -322,18 +323,6 @@ internal sealed class ClaimBatcher(
     private ClaimRun? PlanAsOf(in PlannedTask task, long atMs) =>
         _planner.Plan(task.Record, task.Terms, task.Schedule, atMs, task.Owners, Outage.EndMs, tasks.Version);
 
-    /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
-    private bool IsSlotInUse(TaskRecord record, ClaimRun claim)
-    {
-        var takesOver = claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries;
-        if (!takesOver || record.Queue is not { Limits.MaxConcurrent: > 0 })
-            return false;
-        if (record.Runs.Find(claim.RunSequence) is not { State: RunState.Claimed, IsUnsent: false } run)
-            return false;
-        var timeout = TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.DefinitionBytes).TimeoutMs);
-        return MayStillCall(run.ClaimedBy, timeout);
-    }
-
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed, int debts)
     {
         Interlocked.Add(ref _proposed, claimed.Count);
@@ -398,9 +387,6 @@ internal sealed class ClaimBatcher(
     private readonly record struct PlannedTask(
         TaskRecord Record, ScheduleTerms Terms, ISchedule? Schedule, Ownership Owners);
 }
-
-/// <summary>Returns whether a request of an ended session can still be open at its service.</summary>
-internal delegate bool LostSenderCheck(OwnerSession lost, TimeSpan requestTimeout);
 
 /// <summary>A task that returns from claiming, whatever the result was.</summary>
 /// <param name="Revision">The revision of the record that was read, or 0 if there was no record.</param>

@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Platform.Timing;
+using XCron.Daemon.State.Rules;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 

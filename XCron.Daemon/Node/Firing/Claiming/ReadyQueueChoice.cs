@@ -21,7 +21,8 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
     /// <summary>Returns in which kind of ready queue a task waits, if its next claim is at the given time.</summary>
     /// <param name="needsSlot">False if the claim must not wait for a free slot, as when it takes over an attempt from
     /// a lost owner.</param>
-    public static Wait WaitOf(TaskRecord task, OwnerSession self, bool needsSlot, long atMs)
+    /// <param name="isAfterOutage">Whether the end of an outage has given its run a turn.</param>
+    public static Wait WaitOf(TaskRecord task, OwnerSession self, bool needsSlot, long atMs, bool isAfterOutage = false)
     {
         if (task.Definition.Type != TaskType.OneShot)
             return new(ReadyKind.Plain, needsSlot);
@@ -36,7 +37,9 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
         {
             LaneKind.Retry => new(ReadyKind.Retry, needsSlot)
             {
-                Failures = Math.Min(run.Failures, RetryReadyQueues.MaxFailures),
+                Failures = isAfterOutage
+                    ? RetryReadyQueues.AfterOutage
+                    : Math.Clamp(run.Failures, 1, RetryReadyQueues.MaxFailures),
                 UntilMs = LastAttempt.DueMs(task, run),
             },
             LaneKind.Last => new(ReadyKind.Last, needsSlot),

@@ -5,8 +5,15 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// The runs with the fewest failures go first, because they are the most likely to succeed. Among them chance decides,
 /// because bad items are often next to each other. Only for the thread of the timing loop.
 /// </summary>
+/// <remarks>
+/// The runs that an outage has held up come before all others, and in the order of their turns. If the first of them
+/// are bad, they use up the budget, and chance decides until it has grown again.
+/// </remarks>
 internal sealed class RetryReadyQueues
 {
+    /// <summary>In place of a number of failures: the ready queue of the runs that an outage has held up.</summary>
+    public const int AfterOutage = 0;
+
     /// <summary>Runs with more failures share the last ready queue.</summary>
     public const int MaxFailures = 32;
 
@@ -39,8 +46,9 @@ internal sealed class RetryReadyQueues
     {
         var next = Front!;
         _turns++;
+        var keepsOrder = next.Key.Failures == AfterOutage && !next.Lane!.Retries!.Budget.WasLow;
         if (_turns % TurnsPerOldest != 0)
-            return (next, readyQueues.DrawDue(next, random));
+            return (next, keepsOrder ? 0 : readyQueues.DrawDue(next, random));
         foreach (var ready in _readyQueues)
         {
             if (ready.Due > 0 && readyQueues.FirstOf(ready).DueMs < readyQueues.FirstOf(next).DueMs)

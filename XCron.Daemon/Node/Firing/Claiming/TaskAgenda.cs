@@ -26,7 +26,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <item><term>Claiming</term> It has had its turn. Only <see cref="Release"/> ends this.</item>
 /// <item><term>Deferred</term> It is due, but its claim has changed nothing. It is on the wheel for another try.</item>
 /// </list>
-/// From every state but Claiming, a change or a timer leads to <see cref="Arm"/>, which reads only the record.
+/// From every state but Claiming, a change or a timer leads to <see cref="Arm"/>, which reads only the record and
+/// the outages that have ended.
 /// </remarks>
 internal sealed class TaskAgenda
 {
@@ -126,6 +127,7 @@ internal sealed class TaskAgenda
     {
         _wheel.CancelAll(IsLost);
         _readyQueues.RemoveAll(IsLost);
+        _waiters.RemoveRetrying(IsLost);
         foreach (var id in _deferredOverdue.Keys.Where(IsLost))
             _deferredOverdue.Remove(id);
 
@@ -143,6 +145,7 @@ internal sealed class TaskAgenda
         _readyQueues.Advance(_wheelMs);
         _order.ForgetReadyQueues();
         _deferredOverdue.Clear();
+        _waiters.RemoveRetrying(static _ => true);
     }
 
     /// <summary>A task has changed, or was read from the state. The record is null if it was deleted.</summary>
@@ -158,6 +161,8 @@ internal sealed class TaskAgenda
     /// <summary>Checks some of the tasks that were woken. Thousands at once would hold up other runs.</summary>
     public void TakeWoken()
     {
+        if (_order.Outages.TakeEnded() is { } services)
+            _waiters.WakeRetrying(services);
         for (var count = 0; count < WokenInOneTurn && _waiters.TryTakeWoken(out var id); count++)
             Change(id.Value, _tasks.Find(id));
     }
@@ -193,7 +198,7 @@ internal sealed class TaskAgenda
         if (record is null || !Owns(record.Id, record.Queue))
             return;
 
-        var wakeMs = WakeAtMs(record, out var expiryMs);
+        var wakeMs = WakeAtMs(_order.Outages.WithTurns(record, _nowMs), out var expiryMs);
         var isStillDue = wakeMs != 0 && wakeMs <= _nowMs;
         if (!isStillDue || record.Revision != release.Revision)
         {
@@ -300,6 +305,7 @@ internal sealed class TaskAgenda
     /// <summary>Makes a task idle. False if it is being claimed: its record is then kept for its release.</summary>
     private bool Leave(long id, TaskRecord? latest)
     {
+        _waiters.RemoveRetrying(id);
         ref var claiming = ref CollectionsMarshal.GetValueRefOrNullRef(_claiming, id);
         if (!Unsafe.IsNullRef(ref claiming))
         {
@@ -314,11 +320,14 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>Puts an idle task of this session on the wheel, or into its ready queue if its time is near.</summary>
-    /// <param name="task">The current record.</param>
+    /// <param name="stored">The current record.</param>
     /// <param name="sinceMs">Since when it is due, if it has something to do at once.</param>
     /// <param name="hasWaited">Whether it has retry.for, and has waited in a ready queue for its first attempt.</param>
-    private void Arm(TaskRecord task, long sinceMs, bool hasWaited = false)
+    private void Arm(TaskRecord stored, long sinceMs, bool hasWaited = false)
     {
+        if (stored.Runs.MayBeWoken)
+            _waiters.AddRetrying(stored);
+        var task = _order.Outages.WithTurns(stored, _nowMs);
         var id = task.Id.Value;
         var wakeMs = WakeAtMs(task, out var expiryMs);
         if (TryPutOff(id, wakeMs))
@@ -339,7 +348,7 @@ internal sealed class TaskAgenda
 
         // In a named queue, a due run takes the position of its own time. Retries with a budget do not: they are sorted
         // by the times of their retries.
-        var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), claimMs);
+        var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), claimMs, !ReferenceEquals(task, stored));
         if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
         var hasEntered = Enter(id, _choice.Find(_readyQueues, task.Definition, task.Queue, wait), dueMs);

@@ -294,6 +294,7 @@ internal sealed class TimingLoop(
         if (time.GetElapsedTime(_lastReport).TotalMilliseconds < MaxSleepMs)
             return;
         _lastReport = time.GetTimestamp();
+        load.Outages.ForgetOld(_nowMs);
         if (tasks.Queues.Count > 0 && _order.Changes() is { Count: > 0 } changes)
             due.SetQueueWaits(changes);
         var isDraining = load.OpenAttempts > 0 && tasks.Ownership.IsLeaving(self);

@@ -51,6 +51,8 @@ internal sealed class TurnOrder(
 
     public Endpoints Endpoints => load.Endpoints;
 
+    public Outages Outages => load.Outages;
+
     /// <inheritdoc cref="FiringOptions.ExpectsHttps"/>
     public void ExpectHttps() => options.ExpectsHttps();
 

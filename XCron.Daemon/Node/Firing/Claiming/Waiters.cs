@@ -1,12 +1,14 @@
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Remembers which tasks of this session wait because of in_order, by their <i>holder</i>: the task whose unsettled
-/// time holds them back. <see cref="TaskAgenda"/> arms them again when the holder changes. Only for the thread of the
-/// timing loop.
+/// Remembers which tasks of this session <see cref="TaskAgenda"/> must arm again although their records have not
+/// changed. A task with in_order waits for its <i>holder</i>, the task whose unsettled time holds it back. A retrying
+/// task waits for the end of an outage at its service. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
 /// No wake-up is lost, because the applier reports a holder after it has changed it. So the loop has either seen that
@@ -16,6 +18,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 internal sealed class Waiters
 {
     private readonly Dictionary<TaskId, HashSet<TaskId>> _byHolder = [];
+    private readonly Dictionary<long, ServiceKey> _retrying = [];
     private readonly Queue<TaskId> _woken = [];
     private readonly HashSet<TaskId> _isWoken = [];
 
@@ -46,6 +49,35 @@ internal sealed class Waiters
             WakeWaitersOf(each);
     }
 
+    public void AddRetrying(TaskRecord task) => _retrying[task.Id.Value] = ServiceKey.Of(task.Definition);
+
+    public void RemoveRetrying(long id)
+    {
+        const int ManyTasks = 1024;
+        if (_retrying.Count == 0 || !_retrying.Remove(id))
+            return;
+
+        // Frees the memory of a large outage.
+        if (_retrying.Capacity > Math.Max(ManyTasks, 8 * _retrying.Count))
+            _retrying.TrimExcess();
+    }
+
+    public void RemoveRetrying(Func<long, bool> isRemoved)
+    {
+        foreach (var id in _retrying.Keys.Where(isRemoved))
+            _retrying.Remove(id);
+    }
+
+    /// <summary>Wakes the retrying tasks of these endpoints and hosts.</summary>
+    public void WakeRetrying(HashSet<uint> services)
+    {
+        foreach (var (id, service) in _retrying)
+        {
+            if (services.Contains(service.Endpoint) || services.Contains(service.Host))
+                Enqueue(new TaskId(id));
+        }
+    }
+
     public bool TryTakeWoken(out TaskId waiter) => _woken.TryDequeue(out waiter) && _isWoken.Remove(waiter);
 
     private void WakeWaitersOf(TaskId holder)
@@ -53,9 +85,12 @@ internal sealed class Waiters
         if (!_byHolder.Remove(holder, out var waiters))
             return;
         foreach (var waiter in waiters)
-        {
-            if (_isWoken.Add(waiter))
-                _woken.Enqueue(waiter);
-        }
+            Enqueue(waiter);
+    }
+
+    private void Enqueue(TaskId waiter)
+    {
+        if (_isWoken.Add(waiter))
+            _woken.Enqueue(waiter);
     }
 }

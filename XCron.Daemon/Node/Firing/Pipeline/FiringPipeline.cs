@@ -89,7 +89,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         };
         _load = new FiringLoad(endpoints, time);
         Attempts = new AttemptInbox(_load);
-        _outcomes = new LoggedOutcomes(tasks, self, _load);
+        _outcomes = new LoggedOutcomes(tasks, self, _load, time);
         _flood = new FailureFlood(time, logger);
 
         // Claiming.
@@ -113,10 +113,10 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         _sender = new CallbackSender(
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);
-        var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
+        var retries = new RetryPolicy(_load.Outages, new Random(seeds.Next()));
+        var results = new AttemptResults(tasks, retries, options, time);
         Maker = new AttemptMaker(check, Attempts, _sender, results, Results, time, metrics, logger);
         Dispatcher = new AttemptDispatcher(tasks, check, Attempts, Maker, options, time, logger, _start);
-        Maker.TryMoveSlow = Dispatcher.TryMoveSlow;
     }
 
     /// <summary>While this is true, no schedule is moved back: the clock may have been set back by mistake.</summary>

@@ -35,7 +35,12 @@ internal sealed class AttemptDispatcher(
     private readonly TargetSlots _slots = new(options.Slots, inbox.Endpoints);
     private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.Slots.MaxOpen)];
     private readonly Stack<int> _idleRunners = new(Enumerable.Range(0, options.Slots.MaxOpen));
+    private readonly OpenCall?[] _calls = new OpenCall?[options.Slots.MaxOpen];
     private bool _isStopping;
+
+    // Guarded by _gate. The timer is set while a call that can become slow may be open.
+    private ITimer? _slowTimer;
+    private bool _isSlowTimerSet;
 
     // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
     private readonly List<(AttemptTicket Ticket, SendOutcome Outcome)> _ending = [];
@@ -142,19 +147,6 @@ internal sealed class AttemptDispatcher(
         inbox.Nudge();
     }
 
-    /// <summary>Gives the slot of a slow call to the next attempt. False if there is no room for slow calls.</summary>
-    public bool TryMoveSlow(AttemptTicket ticket)
-    {
-        lock (_gate)
-        {
-            if (!_slots.TryMoveSlow(ticket))
-                return false;
-        }
-
-        inbox.Nudge();
-        return true;
-    }
-
     /// <summary>Call this at least once a second.</summary>
     public void Heartbeat()
     {
@@ -183,13 +175,25 @@ internal sealed class AttemptDispatcher(
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             var cutOff = InFlight;
-            await _abort.CancelAsync();
+            Abort();
             await running;
             return cutOff;
         }
     }
 
-    public void Dispose() => _abort.Dispose();
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isStopping = true;
+            _slowTimer?.Dispose();
+        }
+
+        _abort.Dispose();
+    }
+
+    /// <summary>This avoids CancelAsync, which would use the thread pool even in a simulation.</summary>
+    private void Abort() => _abort.Cancel();
 
     private void AddWaiting(in AttemptTicket ticket, int definitionBytes)
     {
@@ -254,8 +258,57 @@ internal sealed class AttemptDispatcher(
     }
 
     /// <summary><c>start</c> is <c>Task.Run</c>, unless the pipeline was given another function.</summary>
-    private void StartRunner(int runner, AttemptTicket ticket, CallbackTarget target) =>
+    private void StartRunner(int runner, AttemptTicket ticket, CallbackTarget target)
+    {
+        _calls[runner] ??= new();
+        WatchForSlowness(runner, ticket);
         _runners[runner] = start(() => RunnerAsync(runner, ticket, target));
+    }
+
+    /// <summary>Call this under the lock, when a runner takes an attempt.</summary>
+    private void WatchForSlowness(int runner, in AttemptTicket ticket)
+    {
+        if (!ticket.MayBeSlow)
+            return;
+        _calls[runner]!.Begin(ticket);
+        if (!_isSlowTimerSet)
+            SetSlowTimer(SlowCalls.SlowAfterMs);
+    }
+
+    private void SetSlowTimer(double waitMs)
+    {
+        _isSlowTimerSet = true;
+        _slowTimer ??= time.CreateTimer(_ => MoveSlowCalls(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _slowTimer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(waitMs)), Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Gives the slots of the calls that have become slow to the next attempts.</summary>
+    private void MoveSlowCalls()
+    {
+        lock (_gate)
+        {
+            _isSlowTimerSet = false;
+            if (_isStopping)
+                return;
+
+            var nextMs = double.MaxValue;
+            foreach (var call in _calls)
+            {
+                if (call is not { IsOpen: true, Ticket: var ticket })
+                    continue;
+                var leftMs = ticket.Request!.Value.StartMs + SlowCalls.SlowAfterMs - inbox.Endpoints.NowMs;
+                if (leftMs > 0)
+                    nextMs = Math.Min(nextMs, leftMs);
+                else if (call.TryMakeSlow())
+                    _slots.MoveSlow(ticket);
+            }
+
+            if (nextMs != double.MaxValue)
+                SetSlowTimer(nextMs);
+        }
+
+        inbox.Nudge();
+    }
 
     private async Task RunnerAsync(int runner, AttemptTicket ticket, CallbackTarget target)
     {
@@ -265,7 +318,7 @@ internal sealed class AttemptDispatcher(
         {
             try
             {
-                if (await maker.MakeAsync(ticket, _abort.Token) is SendOutcome.Postponed postponed)
+                if (await maker.MakeAsync(ticket, _calls[runner]!, _abort.Token) is SendOutcome.Postponed postponed)
                     _postponed.Add(ticket with { Request = null }, postponed.IsShortage);
             }
             catch (OperationCanceledException) when (_abort.IsCancellationRequested)
@@ -286,6 +339,7 @@ internal sealed class AttemptDispatcher(
     {
         lock (_gate)
         {
+            _calls[runner]!.End(); // An exception may have left it open.
             _slots.Done(target, ticket);
             if (_slots.Shed.Count > 0)
                 inbox.Nudge();
@@ -295,6 +349,8 @@ internal sealed class AttemptDispatcher(
                 Debug.Assert(_idleRunners.Count + _slots.InFlight == _runners.Length);
                 return false;
             }
+
+            WatchForSlowness(runner, ticket);
 
             // One free slot can allow several attempts, because the share of each target grows with the free slots.
             TryStartRunner();

@@ -5,10 +5,10 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Throttling;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text;
-using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Sending;
@@ -31,18 +31,20 @@ internal sealed class AttemptMaker(
     /// <summary>Finds out whether attempts fail because of this node. Set before the first attempt.</summary>
     public IAttemptWatch? Watch { get; set; }
 
-    /// <summary>See <see cref="AttemptDispatcher.TryMoveSlow"/>. Set before the first attempt.</summary>
-    public Func<AttemptTicket, bool> TryMoveSlow { get; set; } = static _ => false;
-
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
     /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<SendOutcome> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
+    public async ValueTask<SendOutcome> MakeAsync(AttemptTicket ticket, OpenCall call, CancellationToken stopping)
     {
         var permit = new SendPermit(ticket, check, time);
 
         // AcquireAsync returns null if the request may be sent, and otherwise the outcome of the unsent attempt.
         var outcome = await permit.AcquireAsync(stopping) ?? await CallAsync(permit, stopping);
+        permit.IsSlow = call.End();
+
+        // A slow call has left its lane, so it cannot wait there for another try.
+        if (permit.IsSlow && outcome is SendOutcome.Postponed)
+            outcome = new SendOutcome.GivenBack();
         await SettleAsync(permit, outcome, stopping);
 
         // The job is accepted, but its connection counts towards the limits of its target until the response ends.
@@ -65,44 +67,14 @@ internal sealed class AttemptMaker(
         using var span = RunTrace.StartAttempt(record, definition);
         var traceParent = RunTrace.Parent(span, record.Id, record.Run!.Sequence);
         var route = new AttemptRoute(permit.MayWrite);
-        var sending = sender.SendAsync(record, definition, traceParent, route, stopping);
-        var answer = permit.Ticket.MayBeSlow ? await AwaitSlowAsync(sending.AsTask(), permit, startMs) : await sending;
+        var answer = await sender.SendAsync(record, definition, traceParent, route, stopping);
         RunTrace.End(span, answer);
         return answer switch
         {
             { IsCutOff: true } => new SendOutcome.CutOff(),
-
-            // A slow call has left its lane, so it cannot wait there for another try.
-            { IsWithheld: true } or { IsShortage: true } when permit.IsSlow => new SendOutcome.GivenBack(),
             { IsWithheld: true } => permit.Withheld,
             { IsShortage: true } => new SendOutcome.Postponed(IsShortage: true),
             _ => new SendOutcome.Made(answer, startMs, time.GetElapsedTime(started), permit.HasWritten, route.Address),
-        };
-    }
-
-    /// <summary>Waits for a call that can become one of the <see cref="SlowCalls"/>.</summary>
-    private async Task<CallbackAnswer> AwaitSlowAsync(Task<CallbackAnswer> sending, SendPermit permit, long startMs)
-    {
-        while (!sending.IsCompleted && !permit.IsSlow)
-        {
-            await ((Task)sending).WaitAsync(TimeSpan.FromMilliseconds(SlowCalls.SlowAfterMs), time).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            permit.IsSlow = !sending.IsCompleted && TryMoveSlow(permit.Ticket);
-        }
-
-        if (permit.IsSlow)
-            inbox.Endpoints.Close(permit.Ticket.Lane);
-        var answer = await sending;
-        if (!answer.IsCutOff || !permit.HasWritten || permit.Record.Definition.IsSentAtMostOnce)
-            return answer;
-
-        // A node that stops does not wait for ten minutes. Without a result, the next owner would send the run again at
-        // once, while the service still works on it. So the attempt fails, and its retry waits for the timeout.
-        return answer with
-        {
-            IsCutOff = false,
-            Error = RunErrors.NodeStopped.English,
-            MayWorkUntilMs = startMs + permit.Definition.TimeoutMs,
         };
     }
 
@@ -113,7 +85,7 @@ internal sealed class AttemptMaker(
     {
         permit.Close(outcome);
         var ticket = permit.Ticket;
-        if (ticket.Request is { } request && !permit.IsSlow)
+        if (ticket.Request is { } request)
             EndRequest(permit, request, outcome);
         if (outcome is not SendOutcome.Postponed && !permit.IsSlow)
             inbox.Endpoints.Close(ticket.Lane);
@@ -154,7 +126,17 @@ internal sealed class AttemptMaker(
     {
         // An attempt that is gone has no record.
         var queue = permit.Record?.Queue?.Name ?? "";
-        var change = inbox.Endpoints.End(permit.Ticket.Lane, request, ReplyOf(permit, outcome), queue);
+        var lane = permit.Ticket.Lane;
+        var reply = ReplyOf(permit, outcome);
+
+        // This success lets retries go before the log has it, so they must know their turns by then.
+        if (reply.Kind == ReplyKind.Success && lane.Endpoint.IsDown)
+        {
+            var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+            inbox.Load.Outages.NoteSuccess(permit.Record!, isFirstAttempt: false, nowMs);
+        }
+
+        var change = inbox.Endpoints.End(lane, permit.IsSlow ? null : request, reply, queue);
         if (change == EndpointChange.None || outcome is not SendOutcome.Made made)
             return;
         var isDown = change == EndpointChange.WentDown;
@@ -168,19 +150,23 @@ internal sealed class AttemptMaker(
     }
 
     private static Reply ReplyOf(SendPermit permit, SendOutcome outcome) => outcome is SendOutcome.Made made
-        ? new(KindOf(made, isJob: permit.Record.Run!.Job is not null), permit.Definition.TimeoutMs)
+        ? new(KindOf(made, permit), SlowCalls.SeenTimeoutMs(permit.Definition.TimeoutMs))
         : default;
 
     /// <summary>What an answer says about the health of the service, for its budgets and brakes.</summary>
-    private static ReplyKind KindOf(SendOutcome.Made made, bool isJob) => made.Answer switch
+    private static ReplyKind KindOf(SendOutcome.Made made, SendPermit permit) => made.Answer switch
     {
-        { IsOk: true } => isJob ? ReplyKind.JobTaken : ReplyKind.Success,
+        { IsOk: true } => permit.Record.Run!.Job is null ? ReplyKind.Success : ReplyKind.JobTaken,
         { ErrorType: "timeout" } or { HasHungUp: true } => ReplyKind.Timeout,
         // A response that forbids a retry fails the run, but shows that the service works.
         { IsFinal: true, IsInDoubt: false, IsUnreported: false, HttpStatus: not 0 } => ReplyKind.Success,
-        { HttpStatus: 502 or 504 } => ReplyKind.GatewayError,
-        { HttpStatus: 0 or 429 or 503 } => ReplyKind.Refusal,
-        _ => ReplyKind.Failure,
+        _ => made.KindOf(permit.Definition.TimeoutMs) switch
+        {
+            FailureKind.NoConnection or FailureKind.Busy => ReplyKind.Refusal,
+            FailureKind.LostContact when permit.IsSlow => ReplyKind.Timeout,
+            FailureKind.GatewayError or FailureKind.LostContact => ReplyKind.GatewayError,
+            FailureKind.ErrorResponse => ReplyKind.Failure,
+        },
     };
 
     private void Measure(TaskRecord record, SendOutcome.Made made)

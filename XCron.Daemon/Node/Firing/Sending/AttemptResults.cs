@@ -1,11 +1,13 @@
 using System.Net;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Planning;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Sending;
@@ -75,9 +77,14 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     {
         var answer = made.Answer;
         var job = record.Run!.Job;
-        result.Work = (int)WorkOf(made);
+        var kind = made.KindOf(definition.TimeoutMs);
+        var work = answer.IsInDoubt ? Work.InDoubt : answer.IsUnreported ? Work.Unknown : AttemptFailure.WorkOf(kind);
+        result.Work = (int)work;
+        var hasLostContact = kind == FailureKind.LostContact && job is null;
         var isScarce = options.IsSpaceScarce();
         result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
+        if (hasLostContact && answer.ErrorType != "timeout" && !isScarce)
+            result.Error = RunErrors.LostContact.With(result.Error, Math.Round(made.Took.TotalSeconds));
         result.Answer = isScarce ? "" : WithoutSecrets(answer.Text, definition, job);
         if (job is not null)
         {
@@ -92,11 +99,22 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var latest = Latest(record);
         if (latest.Definition.RetryForMs != definition.RetryForMs)
             definition = EncodedDefinition.Decode(latest.DefinitionBytes);
-        var failed = new RetryTime.Attempt(made.StartMs, result.EndMs, answer.RetryAfterMs, WorkOf(made));
+
+        // The clock may have been set during the attempt.
+        var startMs = hasLostContact ? result.EndMs - (long)made.Took.TotalMilliseconds : made.StartMs;
+        var failed = new RetryTime.Attempt(startMs, result.EndMs, answer.RetryAfterMs)
+        {
+            HasLostContact = hasLostContact,
+            MayHaveLeftWorker = job is not null && AttemptFailure.MayGoOn(kind, work),
+        };
         if (!answer.IsFinal)
             result.RetryAtMs = retries.RetryAtMs(definition, latest, failed, tasks.Version, tasks.HasFallback(latest));
-        if (result.RetryAtMs != 0)
-            result.RetryAtMs = Math.Max(result.RetryAtMs, answer.MayWorkUntilMs);
+        if (result.RetryAtMs != 0 && definition.RetryForMs != 0 && job is null && tasks.Version.Has(Rule.LostContact))
+        {
+            var askedMs = failed.EndMs + Math.Min(failed.RetryAfterMs, RetryPolicy.MaxRetryAfterMs);
+            result.EarliestRetryMs = Math.Max(failed.OverMs(latest), askedMs);
+        }
+
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
         var retriesWithRetryFor = definition.RetryForMs != 0 && result.RetryAtMs != 0;
         if (retriesWithRetryFor && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)
@@ -120,17 +138,6 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         text = FailureText.WithoutSecrets(text, definition);
         return job is null ? text : ReportToken.Mask(text, job.Secrets.Span);
     }
-
-    /// <summary>
-    /// A gateway responds with 502 or 504 if it does not know what the service has done. Cloudflare uses 520 and 524.
-    /// </summary>
-    private static Work WorkOf(SendOutcome.Made failed) => failed.Answer switch
-    {
-        { IsInDoubt: true } => Work.InDoubt,
-        { HttpStatus: 0 } => failed.WasWritten ? Work.Unknown : Work.NotStarted,
-        { HttpStatus: 502 or 504 or 520 or 524 } or { IsUnreported: true } => Work.Unknown,
-        _ => Work.Failed,
-    };
 
     private FinishAttempt EndedNow(TaskRecord record, AttemptOutcome outcome)
     {

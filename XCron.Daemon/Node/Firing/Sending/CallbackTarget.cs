@@ -10,7 +10,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// </summary>
 internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 {
-    // Invariant: each has attempts that wait or are in flight. The one that was served last comes last.
+    // Invariant: each has attempts that wait, are in flight or are stuck. The one that was served last comes last.
     private readonly List<LaneAttempts> _lanes = new(capacity: 1);
 
     // The attempts in flight that are in no queue with a max_concurrent. max_per_host always limits these.
@@ -27,9 +27,11 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     public int InFlight { get; private set; }
 
     /// <summary>
-    /// The attempts in flight on the node's own slots, and not on <see cref="SlotLimits.ForQueues"/>.
+    /// The attempts that are in flight or stuck on the node's own slots, and not on the further slots.
     /// </summary>
     public int OnOwnSlots { get; private set; }
+
+    public bool IsIdle => InFlight + Waiting + OnOwnSlots == 0;
 
     /// <summary>How many may be in flight. It follows the largest queue that has attempts here.</summary>
     public int Slots { get; private set; }
@@ -99,10 +101,19 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     {
         var lane = Find(ticket)!;
         CountInFlight(lane, ticket, -1);
-        if (lane.InFlight != 0 || lane.Waiting.Count > 0)
-            return;
-        _lanes.Remove(lane);
-        CountSlots();
+        RemoveIfIdle(lane);
+    }
+
+    /// <summary>
+    /// A slow call is <i>stuck</i> if it has found no further slot. It holds a slot of the node, but none of the host,
+    /// and limits only its own lane.
+    /// </summary>
+    public void CountStuck(in AttemptTicket ticket, int change)
+    {
+        var lane = Find(ticket)!;
+        lane.Stuck += change;
+        OnOwnSlots += change;
+        RemoveIfIdle(lane);
     }
 
     /// <summary>Moves waiting retries to the list, if their lane hangs and has more of them than slots.</summary>
@@ -119,7 +130,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     {
         foreach (var attempts in _lanes)
             Shed(attempts, kept: 0, tickets);
-        _lanes.RemoveAll(static attempts => attempts.InFlight == 0);
+        _lanes.RemoveAll(static attempts => attempts.IsIdle);
         CountSlots();
     }
 
@@ -134,17 +145,17 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
             var hasSlot = attempts.QueueSlots > 0 ? takesQueued : takesUnqueued;
             if (attempts.Waiting.Count == 0 || !hasSlot)
                 continue;
-            if (next is not null && attempts.InFlight >= next.InFlight)
+            if (next is not null && attempts.InFlight + attempts.Stuck >= next.InFlight + next.Stuck)
                 continue;
             if (obeysBrake && lane.Endpoint.IsBraking(lane))
                 continue;
             if (lane.Kind == LaneKind.Retry && attempts.QueueSlots == 0 && WouldOvertakeFirstAttempt(attempts))
                 continue;
-            var mayUseAllSlots = !lane.Hangs && !lane.HasRetries;
+            var mayUseAllSlots = !lane.Hangs && !lane.HasRetries && attempts.Stuck == 0;
             if (!mayUseAllSlots)
             {
                 taken ??= CountTaken();
-                if (!taken.Value.LeavesSlotFor(lane, Slots))
+                if (!taken.Value.LeavesSlotFor(lane, attempts.Stuck, Slots))
                     continue;
             }
 
@@ -163,6 +174,14 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         var retry = retries.Waiting.Peek();
         return Find(retry with { Lane = retry.Lane.Endpoint.First }) is { Waiting.Count: > 0 } first
             && unchecked(retry.Arrival - first.Waiting.Peek().Arrival) > 0;
+    }
+
+    private void RemoveIfIdle(LaneAttempts lane)
+    {
+        if (!lane.IsIdle)
+            return;
+        _lanes.Remove(lane);
+        CountSlots();
     }
 
     private void CountWaiting(LaneAttempts attempts, int change)
@@ -224,7 +243,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     /// <summary>How many slots are taken by all retries, and by the two kinds of lanes that hang.</summary>
     private readonly record struct TakenSlots(int Retries, int HangingRetries, int HangingOthers)
     {
-        public bool LeavesSlotFor(Lane lane, int slots)
+        public bool LeavesSlotFor(Lane lane, int stuck, int slots)
         {
             var rivalRetries = lane.Hangs ? HangingRetries : Retries;
             if (lane.HasRetries && rivalRetries >= lane.SlotsForRetries(slots))
@@ -232,8 +251,8 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
             // Hanging lanes share half of the slots, and hanging retries a quarter. Retries can hold more if they began
             // before the first timeout. That excess does not count against other lanes.
-            var hanging = HangingOthers + Math.Min(HangingRetries, slots / 4);
-            return !lane.Hangs || hanging < Math.Max(1, slots / 2);
+            var hanging = HangingOthers + Math.Min(HangingRetries, slots / 4) + stuck;
+            return (!lane.Hangs && stuck == 0) || hanging < Math.Max(1, slots / 2);
         }
     }
 
@@ -248,5 +267,9 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         public Queue<AttemptTicket> Waiting { get; } = new(capacity: 1);
 
         public int InFlight { get; set; }
+
+        public int Stuck { get; set; }
+
+        public bool IsIdle => InFlight + Stuck + Waiting.Count == 0;
     }
 }

@@ -8,10 +8,10 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Reports to the retry budgets and brakes how attempts have ended according to the log. Only the log has the ends of
-/// long jobs, and the attempts of other nodes. For the thread of the applier.
+/// Reports to the throttling how attempts have ended according to the log. Only the log has the ends of long jobs,
+/// and the attempts of other nodes. For the thread of the applier.
 /// </summary>
-internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, FiringLoad load)
+internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, FiringLoad load, TimeProvider time)
 {
     /// <summary>With less time than this left, a run also fails because no further retry fits.</summary>
     private const long RoomForRetryMs = 1000;
@@ -20,7 +20,11 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
     {
         if (run.Status != RunStatus.Ok && !HasFinalAnswer(before, open, run))
             return;
-        load.Endpoints.NoteAnswered(before, open, run, isOwned: tasks.Ownership.Of(before) == self);
+
+        // Another node's clock may be ahead.
+        var endMs = Math.Min(run.EndMs, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var endsOutage = load.Outages.NoteSuccess(before, isFirstAttempt: !open.IsFailing, endMs);
+        load.Endpoints.NoteAnswered(before, open, run, isOwned: tasks.Ownership.Of(before) == self, endsOutage);
         var wasRetry = open.RetrySinceMs != 0;
         if (wasRetry && before.Queue is { Limits.MaxConcurrent: > 0 } queue)
             load.LimiterOf(queue.Name).RetrySlots.Earn(queue.Limits.MaxConcurrent);
@@ -28,8 +32,13 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
 
     public void AttemptFailed(TaskId id, FinishedRun attempt)
     {
+        if (tasks.Find(id) is not { } task)
+            return;
+        if (task.Runs.Find(attempt.Sequence) is { FailingSinceMs: not 0 } run)
+            load.Outages.NoteFailure(task, run, attempt);
+
         var tookMs = attempt.EndMs - attempt.StartMs;
-        if (tookMs >= RetrySlots.SlowMs && tasks.Find(id) is { RetriesForTime: true, Queue: { } queue })
+        if (tookMs >= RetrySlots.SlowMs && task is { RetriesForTime: true, Queue: { } queue })
             load.LimiterOf(queue.Name).RetrySlots.NoteSlowFailure(tookMs, wasRetry: attempt.Attempt > 1);
     }
 

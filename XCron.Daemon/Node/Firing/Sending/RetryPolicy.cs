@@ -7,15 +7,15 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Decides whether and when a failed run is retried. A run is no longer retried when the next due time of its task
-/// comes. Two rules of the log also ensure this, because the next due time can come after this decision:
+/// Gives <see cref="RetryTime"/> what only the sender knows. A run is no longer retried when the next due time of its
+/// task comes. Two rules of the log also ensure this, because the next due time can come after this decision:
 /// <see cref="FinishRules"/> refuses a retry if the next due time came before the result was recorded, and
 /// <see cref="DueRules"/> ends the runs that are waiting for their retry when the next run starts. Thread-safe.
 /// </summary>
-internal sealed class RetryPolicy(Random random)
+internal sealed class RetryPolicy(Outages outages, Random random)
 {
     /// <summary>With retry.for, a longer Retry-After is cut. It may be a mistake, such as a Unix time.</summary>
-    private const long MaxRetryAfterMs = 3_600_000;
+    public const long MaxRetryAfterMs = 3_600_000;
 
     private readonly Lock _gate = new();
 
@@ -27,23 +27,18 @@ internal sealed class RetryPolicy(Random random)
         bool hasFallback)
     {
         var run = record.Run!;
-        if (!RunEnding.MayRetry(record, run, version, hasFallback))
+        if (!RunEnding.MayRetry(record, run, version, hasFallback, failed.HasLostContact))
             return 0;
         if (definition.RetryForMs != 0)
-            failed = failed with { RetryAfterMs = Math.Min(failed.RetryAfterMs, MaxRetryAfterMs) };
-        if (definition.RetryForMs == 0 || definition.Type == TaskType.Periodic)
-            return RetryTime.Of(definition, record, run, failed, Chance());
+        {
+            failed = failed with
+            {
+                RetryAfterMs = Math.Min(failed.RetryAfterMs, MaxRetryAfterMs),
+                BadRunWaitMs = run.Job is null ? outages.BadRunWaitMs(record, run, failed.EndMs) : 0,
+            };
+        }
 
-        var usualMs = RetryTime.Of(definition, record, run, failed, Chance());
-
-        // With retry.for, a run gets a last attempt in the final tenth of that time. None means that it has had that
-        // attempt, or that its time is over.
-        var lastAttemptMs = LastAttempt.DueAfterMs(record, run, failed);
-        if (lastAttemptMs == LastAttempt.None)
-            return usualMs;
-
-        // No retry is planned later than the last attempt.
-        return usualMs == 0 ? lastAttemptMs : Math.Min(usualMs, lastAttemptMs);
+        return RetryTime.Of(definition, record, run, failed, Chance());
     }
 
     private double Chance()

@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State.Rules;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
@@ -18,7 +19,12 @@ internal abstract record SendOutcome
     /// <param name="Address">Where it went, if that is known.</param>
     public sealed record Made(
         CallbackAnswer Answer, long StartMs, TimeSpan Took, bool WasWritten = false, IPAddress? Address = null)
-        : SendOutcome;
+        : SendOutcome
+    {
+        /// <summary>For an attempt that has failed.</summary>
+        public FailureKind KindOf(long timeoutMs) =>
+            AttemptFailure.Of(Answer.HttpStatus, WasWritten, (long)Took.TotalMilliseconds, timeoutMs);
+    }
 
     /// <summary>Not sent: the attempt has ended or belongs to another session. There is nothing to record.</summary>
     public sealed record Gone : SendOutcome;

@@ -26,8 +26,8 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     // slots are all taken, only they get turns, however many others wait.
     private readonly LinkedList<CallbackTarget> _queuedRing = new();
 
-    // The attempts in flight that have moved to a further slot.
-    private readonly HashSet<AttemptTicket> _slow = [];
+    // The slow calls, and whether each has moved to a further slot.
+    private readonly Dictionary<AttemptTicket, bool> _slow = [];
 
     // A large attempt takes several slots, so these can be negative.
     private int _free = limits.MaxConcurrent;
@@ -84,7 +84,8 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
             // Its first attempt may take any free slot. For more, it must hold fewer than are free, not counting the
             // reserved quarter (Kept). "Own" slots are those of the node, as opposed to the further slots for queues.
-            var isWithinShare = target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept;
+            var isFirst = target.InFlight == 0 && (target.OnOwnSlots == 0 || _free > limits.Kept);
+            var isWithinShare = isFirst || target.OnOwnSlots < _free - limits.Kept;
             var hasOwnSlot = _free > 0 && isWithinShare;
             if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot, out ticket))
             {
@@ -112,42 +113,64 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
         foreach (var target in _targets.Values.ToArray())
         {
             target.ShedAll(tickets);
-            if (target.InFlight == 0)
+            if (target.IsIdle)
                 _targets.Remove(target.Id);
         }
     }
 
     /// <summary>
-    /// Moves an attempt in flight to a further slot, if one is free. For its target and its endpoint, its request has
-    /// then ended. <see cref="Done"/> must still follow.
+    /// An attempt in flight has become slow. For its host and its lane, its request has ended. It moves to a further
+    /// slot, or keeps its slot of the node if none is free. <see cref="Done"/> must still follow.
     /// </summary>
-    public bool TryMoveSlow(in AttemptTicket ticket)
+    public void MoveSlow(in AttemptTicket ticket)
     {
-        if (_freeFurther <= 0)
-            return false;
-        _freeFurther -= 1 + ticket.ExtraSlots;
-        _slow.Add(ticket);
-        endpoints.End(ticket.Lane, ticket.Request!.Value, new Reply(ReplyKind.Slow, SlowCalls.SlowAfterMs), queue: "");
-        Leave(_targets[ticket.Lane.Endpoint.Id.Target], ticket);
-        return true;
+        // A queue limits its own slow calls, so these do not make their endpoint count as hanging.
+        var reply = ticket.QueueSlots > 0 ? default : new Reply(ReplyKind.Slow, SlowCalls.SlowAfterMs);
+        endpoints.End(ticket.Lane, ticket.Request, reply, queue: "");
+        endpoints.Close(ticket.Lane);
+
+        var target = _targets[ticket.Lane.Endpoint.Id.Target];
+        var moves = ticket.HasQueueSlot || _freeFurther > 0;
+        _slow.Add(ticket, moves);
+        if (moves)
+        {
+            _freeFurther -= 1 + ticket.ExtraSlots;
+            FreeOf(ticket) += 1 + ticket.ExtraSlots;
+        }
+        else
+        {
+            target.CountStuck(ticket, 1);
+        }
+
+        target.Done(ticket);
+        Reconsider(target, ticket);
     }
 
     public void Done(CallbackTarget target, in AttemptTicket ticket)
     {
         InFlight--;
-        if (ticket.MayBeSlow && _slow.Remove(ticket))
+        var hasMoved = false;
+        var isSlow = _slow.Count > 0 && _slow.Remove(ticket, out hasMoved);
+        if (hasMoved)
+        {
             _freeFurther += 1 + ticket.ExtraSlots;
+            return;
+        }
+
+        FreeOf(ticket) += 1 + ticket.ExtraSlots;
+        if (isSlow)
+            target.CountStuck(ticket, -1);
         else
-            Leave(target, ticket);
+            target.Done(ticket);
+        Reconsider(target, ticket);
     }
 
-    private void Leave(CallbackTarget target, in AttemptTicket ticket)
+    /// <summary>An attempt has left its target.</summary>
+    private void Reconsider(CallbackTarget target, in AttemptTicket ticket)
     {
-        FreeOf(ticket) += 1 + ticket.ExtraSlots;
-        target.Done(ticket);
         if (ticket.Lane.Endpoint.AllRequests.Hangs)
             ShedHangingRetries(target);
-        if (target is { InFlight: 0, Waiting: 0 })
+        if (target.IsIdle)
             _targets.Remove(target.Id);
         else
             EnterRing(target);

@@ -95,6 +95,7 @@ internal sealed class CallbackEndpoint
         return Brake.Begin(slots, InFlight, nowMs);
     }
 
+    /// <summary>Counts a request that has ended or become slow, for the budget and the brakes.</summary>
     public void End(Lane lane, in BegunRequest request, in Reply reply, double nowMs)
     {
         CountInFlight(lane, -1);
@@ -106,10 +107,6 @@ internal sealed class CallbackEndpoint
         {
             Brake.Succeeded(request, reply.TimeoutMs, InFlight, nowMs);
             _gateway.Succeeded(request, InFlight, nowMs);
-            AllRequests.Succeeded(nowMs);
-            WithoutRetries.Succeeded(nowMs);
-            IsDown = false;
-            _worksUntilMs = nowMs + WorksForMs;
         }
 
         // The service is overloaded behind its gateway, so the retries lose what they have saved.
@@ -121,6 +118,19 @@ internal sealed class CallbackEndpoint
 
         if (reply.Kind == ReplyKind.Timeout)
             Brake.TimedOut(request, nowMs);
+    }
+
+    /// <summary>Learns whether the endpoint hangs or is down.</summary>
+    public void NoteHealth(Lane lane, in Reply reply, double nowMs)
+    {
+        if (reply.Kind is ReplyKind.Success or ReplyKind.JobTaken)
+        {
+            AllRequests.Succeeded(nowMs);
+            WithoutRetries.Succeeded(nowMs);
+            IsDown = false;
+            _worksUntilMs = nowMs + WorksForMs;
+        }
+
         if (reply.Kind is ReplyKind.Timeout or ReplyKind.Slow)
         {
             AllRequests.TimedOut(reply.TimeoutMs, nowMs);

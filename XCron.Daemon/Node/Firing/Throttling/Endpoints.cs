@@ -53,7 +53,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
     }
 
-    private double NowMs => time.GetElapsedTime(_start).TotalMilliseconds;
+    /// <summary>The clock of <see cref="BegunRequest.StartMs"/>.</summary>
+    public double NowMs => time.GetElapsedTime(_start).TotalMilliseconds;
 
     public (int Limited, int Down) CountInTrouble()
     {
@@ -182,7 +183,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     }
 
     /// <summary>A request has ended. Returns whether its endpoint has gone down or come back because of it.</summary>
-    public EndpointChange End(Lane lane, in BegunRequest request, in Reply reply, string queue)
+    /// <param name="request">Null for the real end of a slow call, which has left its lane before.</param>
+    public EndpointChange End(Lane lane, BegunRequest? request, in Reply reply, string queue)
     {
         var endpoint = lane.Endpoint;
         bool wasDown, isDown, mustNotify;
@@ -190,7 +192,9 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         {
             var nowMs = NowMs;
             wasDown = endpoint.IsDown;
-            endpoint.End(lane, request, reply, nowMs);
+            if (request is { } measured)
+                endpoint.End(lane, measured, reply, nowMs);
+            endpoint.NoteHealth(lane, reply, nowMs);
             isDown = endpoint.IsDown;
             mustNotify = reply.Kind == ReplyKind.Success && Earn(endpoint, queue, nowMs);
         }
@@ -204,16 +208,20 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
 
     /// <summary>
     /// The log has a success or a final answer, which another node may have got. A long job now earns retries for its
-    /// owner. A response that came close to its timeout shows that the service queues, so this node brakes too.
+    /// owner, and the end of an outage for every node. A response that came close to its timeout shows that the service
+    /// queues, so this node brakes too.
     /// </summary>
-    public void NoteAnswered(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned)
+    public void NoteAnswered(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned, bool endsOutage = false)
     {
         var definition = task.Definition;
 
         // A long job earns here if it has succeeded, or if its worker has given up. A failure with an HTTP status was
         // the final response to its request, and End has already earned for that.
-        var earns = open.Job is not null && isOwned && (run.Status == RunStatus.Ok || run.HttpStatus == 0);
-        var wasSlow = open.Job is null && run.EndMs - run.StartMs > Brake.ShareOfTimeout * definition.TimeoutMs;
+        var endsOwnJob = open.Job is not null && isOwned && (run.Status == RunStatus.Ok || run.HttpStatus == 0);
+        var earns = endsOwnJob || endsOutage;
+        var timeoutMs = SlowCalls.SeenTimeoutMs(definition.TimeoutMs);
+        var tookMs = run.EndMs - run.StartMs;
+        var wasSlow = open.Job is null && Brake.ShareOfTimeout * timeoutMs < tookMs && tookMs <= SlowCalls.SlowAfterMs;
         if (!earns && !wasSlow)
             return;
 
@@ -223,7 +231,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             if (Find(definition) is not { } endpoint)
                 return;
             if (wasSlow)
-                endpoint.Brake.Apply(definition.TimeoutMs, NowMs);
+                endpoint.Brake.Apply(timeoutMs, NowMs);
             mustNotify = earns && Earn(endpoint, task.Queue?.Name ?? "", NowMs);
         }
 

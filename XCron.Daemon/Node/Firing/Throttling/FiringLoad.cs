@@ -17,6 +17,8 @@ internal sealed class FiringLoad(Endpoints endpoints, TimeProvider time)
 
     public Endpoints Endpoints => endpoints;
 
+    public Outages Outages { get; } = new(endpoints.Listener);
+
     /// <summary>The due tasks that are not claimed yet. The timing loop sets this after each turn.</summary>
     public int OverdueTasks
     {

@@ -1,14 +1,14 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// A second <see cref="Brake"/>, for retries to a service that queues behind a gateway. The gateway gives up with 502
-/// or 504 long before the timeout of the task, while the service still works on the request. More retries would keep
-/// the service overloaded. So this learns the time limit of the gateway from such a response, and brakes by that limit.
+/// A second <see cref="Brake"/>, for retries to a service that queues behind a gateway. The gateway gives up long
+/// before the timeout of the task, while the service still works on the request. More retries would keep the service
+/// overloaded. So this learns the time limit of the gateway from such a response, and brakes by that limit.
 /// Not thread-safe.
 /// </summary>
 internal sealed class GatewayBrake(int maxAtOnce)
 {
-    /// <summary>A quicker 502 comes from an instance that is down.</summary>
+    /// <summary>No gateway waits for less than this.</summary>
     private const long MinLimitMs = 250;
 
     private const long NoLimit = long.MaxValue;
@@ -28,8 +28,7 @@ internal sealed class GatewayBrake(int maxAtOnce)
         Brake.Succeeded(request, _limitMs, inFlight, nowMs);
     }
 
-    /// <summary>The response was 502 or 504. Returns whether the request had waited in the queue of the service.
-    /// </summary>
+    /// <summary>A gateway has failed. Returns whether the request had waited in the queue of the service.</summary>
     public bool GaveUp(in BegunRequest request, double nowMs)
     {
         var tookMs = (long)(nowMs - request.StartMs);

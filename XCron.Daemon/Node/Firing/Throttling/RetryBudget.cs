@@ -52,6 +52,9 @@ internal sealed class RetryBudget
     // How many of the next retries that are not taken have only the usual cost.
     private int _excuses;
 
+    /// <summary>Whether the latest retries were allowed only because they were free, or from the reserve.</summary>
+    public bool WasLow { get; private set; }
+
     /// <summary>When the next retry may be paid from the reserve.</summary>
     private double ReserveFromMs => _lastPaidMs + (_paid > 0 ? ReserveGapIfBusyMs : ReserveGapMs);
 
@@ -78,6 +81,7 @@ internal sealed class RetryBudget
         }
 
         var aboveReserve = (_balance - Reserve) / CostIfNotTaken;
+        WasLow = aboveReserve <= 0;
         var fromReserve = nowMs >= ReserveFromMs && _balance >= CostIfNotTaken ? 1 : 0;
         var paid = Math.Min(wanted - free, Math.Max(fromReserve, aboveReserve));
         if (paid > 0)

@@ -297,8 +297,8 @@ public final class XCronTask {
         }
 
         /**
-         * How long an attempt can take, including the connection: 0.1 to 1800 seconds. The default is 30. For a
-         * periodic task that is due hourly or more rarely, is no long job and has no queue, it is 10 minutes.
+         * How long the job may work on an attempt: 0.1 to 1800 seconds. The default is 2 minutes for a one-time task,
+         * and 30 seconds for a long job. A periodic task has the time between its runs, from 30 seconds to 10 minutes.
          */
         public Builder timeout(Duration time) {
             partOf(fields, "callback").put("timeout", ApiValues.secondsOf(time));

@@ -1,0 +1,184 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Throttling;
+
+/// <summary>
+/// Tells a run that fails because its service is down from one that fails by itself. The first gets its retry when the
+/// outage ends, and the second waits longer and longer. This learns from the log, so all nodes see the same outages.
+/// Nothing here is stored: after a restart, runs wait for their stored retry times until a new outage is seen.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// An outage is of an endpoint or of a whole host. The second matters where each task has a path of its own.
+/// </remarks>
+internal sealed class Outages(ICapacityListener? listener = null)
+{
+    /// <summary>The limit for endpoints, and that for hosts. Further ones have no outages and no bad runs.</summary>
+    private const int MaxHistories = 4096;
+
+    /// <summary>Longer than any wait between two attempts.</summary>
+    private const long ForgetAfterMs = 9 * 3_600_000;
+
+    private const long MaxBadRunWaitMs = 3_600_000;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<uint, OutcomeHistory> _endpoints = [];
+    private readonly Dictionary<uint, OutcomeHistory> _hosts = [];
+
+    // The endpoints and hosts whose outages have ended since the timing loop last asked.
+    private HashSet<uint>? _ended;
+
+    // Written under the lock. A success reads it without, and costs nothing while no service has failed.
+    private volatile bool _hasHistories;
+
+    /// <summary>The run is the one that the state has after this failure.</summary>
+    public void NoteFailure(TaskRecord task, OpenRun run, FinishedRun attempt)
+    {
+        var key = ServiceKey.Of(task.Definition);
+        var isFirstAttempt = run.FailingSinceMs == attempt.StartMs;
+        lock (_gate)
+        {
+            FindOrAdd(_endpoints, key.Endpoint)?.Failed(run.FailingSinceMs, isFirstAttempt, attempt.EndMs);
+            FindOrAdd(_hosts, key.Host)?.Failed(run.FailingSinceMs, isFirstAttempt, attempt.EndMs);
+            _hasHistories = true;
+        }
+    }
+
+    /// <summary>Returns whether the success ends an outage. It may be noted twice.</summary>
+    public bool NoteSuccess(TaskRecord task, bool isFirstAttempt, long endMs)
+    {
+        if (!_hasHistories)
+            return false;
+
+        var key = ServiceKey.Of(task.Definition);
+        bool endsOutage;
+        lock (_gate)
+            endsOutage = Succeed(_endpoints, key.Endpoint) | Succeed(_hosts, key.Host);
+        if (endsOutage)
+            listener?.CapacityFreed();
+        return endsOutage;
+
+        bool Succeed(Dictionary<uint, OutcomeHistory> histories, uint hash)
+        {
+            if (histories.GetValueOrDefault(hash)?.Succeeded(isFirstAttempt, endMs) != true)
+                return false;
+            (_ended ??= []).Add(hash);
+            return true;
+        }
+    }
+
+    /// <summary>The endpoints and hosts whose outages have ended since the last call, or null.</summary>
+    public HashSet<uint>? TakeEnded()
+    {
+        lock (_gate)
+        {
+            var ended = _ended;
+            _ended = null;
+            return ended;
+        }
+    }
+
+    /// <summary>
+    /// Returns the record as its owner should see it: a run whose outage has ended has its turn as its retry time.
+    /// Otherwise this returns the same object. The applier accepts such an early claim, see
+    /// <see cref="OpenRun.EarliestRetryMs"/>.
+    /// </summary>
+    public TaskRecord WithTurns(TaskRecord task, long nowMs)
+    {
+        if (!_hasHistories)
+            return task;
+        foreach (var run in task.Runs)
+        {
+            if (run.MayBeWoken && TurnMs(task, run, nowMs) is var turnMs && turnMs != 0)
+                task = task with { Runs = WithRetryAt(task.Runs, run, RetryAtMs(task, run, turnMs)) };
+        }
+
+        return task;
+    }
+
+    /// <summary>
+    /// For a run whose attempt has just failed: how long it waits if it fails while others at its URL succeed, or else
+    /// 0. It waits for as long as it has been failing, which doubles its waits.
+    /// </summary>
+    public long BadRunWaitMs(TaskRecord task, OpenRun run, long nowMs)
+    {
+        if (run.LastAttempt is null || run.IsAskedFor)
+            return 0;
+
+        var key = ServiceKey.Of(task.Definition);
+        long sinceMs;
+        lock (_gate)
+            sinceMs = _endpoints.GetValueOrDefault(key.Endpoint)?.BadSinceMs(run) ?? 0;
+        if (sinceMs == 0)
+            return 0;
+
+        // The time that it has waited for a budget or a slot is no evidence against it.
+        var byFailuresMs = RetryTime.UsualMinBackoffMs * Math.Pow(2, run.Failures);
+        return (long)Math.Min(byFailuresMs, Math.Min(nowMs - sinceMs, MaxBadRunWaitMs));
+    }
+
+    /// <summary>Call this now and then.</summary>
+    public void ForgetOld(long nowMs)
+    {
+        lock (_gate)
+        {
+            ForgetOld(_endpoints, nowMs);
+            ForgetOld(_hosts, nowMs);
+            _hasHistories = _endpoints.Count + _hosts.Count > 0;
+        }
+    }
+
+    private static void ForgetOld(Dictionary<uint, OutcomeHistory> histories, long nowMs)
+    {
+        foreach (var (hash, history) in histories)
+        {
+            if (Math.Abs(nowMs - history.LastFailureMs) > ForgetAfterMs)
+                histories.Remove(hash);
+        }
+    }
+
+    private static OutcomeHistory? FindOrAdd(Dictionary<uint, OutcomeHistory> histories, uint hash)
+    {
+        if (!histories.TryGetValue(hash, out var history) && histories.Count < MaxHistories)
+            histories[hash] = history = new();
+        return history;
+    }
+
+    private static OpenRuns WithRetryAt(OpenRuns runs, OpenRun run, long retryAtMs) =>
+        runs.Map(other => other.Sequence == run.Sequence ? other with { RetryAtMs = retryAtMs } : other);
+
+    /// <summary>A one-time run that is due already waits for its turn too, unless its time is running out.</summary>
+    private static long RetryAtMs(TaskRecord task, OpenRun run, long turnMs)
+    {
+        turnMs = Math.Max(turnMs, run.EarliestRetryMs);
+        var lastMs = task.Definition.Type == TaskType.OneShot ? LastAttempt.DueMs(task, run) : LastAttempt.None;
+        var mayWait = lastMs != LastAttempt.None && turnMs < lastMs;
+        return mayWait ? turnMs : Math.Min(turnMs, run.RetryAtMs);
+    }
+
+    private long TurnMs(TaskRecord task, OpenRun run, long nowMs)
+    {
+        var key = ServiceKey.Of(task.Definition);
+        lock (_gate)
+        {
+            return Math.Max(
+                _endpoints.GetValueOrDefault(key.Endpoint)?.TurnMs(run, nowMs) ?? 0,
+                _hosts.GetValueOrDefault(key.Host)?.TurnMs(run, nowMs) ?? 0);
+        }
+    }
+}
+
+/// <summary>The hashes of a task's endpoint and host.</summary>
+internal readonly record struct ServiceKey(uint Endpoint, uint Host)
+{
+    public static ServiceKey Of(EncodedDefinition definition)
+    {
+        var url = Endpoints.UrlOf(definition);
+        return new(EndpointUrl.HashOf(url), EndpointUrl.HashOfOrigin(url));
+    }
+}

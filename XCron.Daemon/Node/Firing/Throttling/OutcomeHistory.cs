@@ -1,0 +1,116 @@
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Node.Firing.Throttling;
+
+/// <summary>
+/// How the attempts at one endpoint or host have ended, since one of them first failed. Times are Unix milliseconds,
+/// and 0 means none. Not thread-safe.
+/// </summary>
+internal sealed class OutcomeHistory
+{
+    /// <summary>A busy or flaky service often fails a few calls in a row.</summary>
+    private const long MinOutageMs = 3000;
+
+    /// <summary>The weight of each first attempt in <see cref="_failureShare"/>.</summary>
+    private const double Weight = 1 / 32.0;
+
+    /// <summary>A run is bad if a healthy one would fail so often with a smaller probability than this.</summary>
+    private const double Improbable = 1e-4;
+
+    private long _firstSuccessMs;
+    private long _lastSuccessMs;
+
+    // Since when runs have failed and none has succeeded.
+    private long _downSinceMs;
+
+    // A moving average: how likely a first attempt is to fail.
+    private double _failureShare;
+
+    // The runs of a long outage must keep their turns if a short one follows while they catch up.
+    private Outage _longest;
+    private Outage _latest;
+
+    public long LastFailureMs { get; private set; }
+
+    /// <param name="failingSinceMs">When the first failed attempt of this run began.</param>
+    public void Failed(long failingSinceMs, bool isFirstAttempt, long endMs)
+    {
+        LastFailureMs = Math.Max(LastFailureMs, endMs);
+        if (isFirstAttempt)
+            _failureShare += Weight * (1 - _failureShare);
+        if (endMs <= _lastSuccessMs)
+            return;
+        var sinceMs = Math.Max(failingSinceMs, _lastSuccessMs);
+        _downSinceMs = _downSinceMs == 0 ? sinceMs : Math.Min(_downSinceMs, sinceMs);
+    }
+
+    /// <summary>Returns whether this success ends an outage.</summary>
+    public bool Succeeded(bool isFirstAttempt, long endMs)
+    {
+        if (isFirstAttempt)
+            _failureShare -= Weight * _failureShare;
+        if (_firstSuccessMs == 0)
+            _firstSuccessMs = endMs;
+        _lastSuccessMs = Math.Max(_lastSuccessMs, endMs);
+
+        var outage = new Outage(_downSinceMs, endMs);
+        _downSinceMs = 0;
+        if (outage.FromMs == 0 || outage.LengthMs < MinOutageMs)
+            return false;
+        _latest = outage;
+        if (outage.LengthMs >= _longest.LengthMs || endMs - _longest.EndMs > _longest.LengthMs)
+            _longest = outage;
+        return true;
+    }
+
+    /// <summary>When the end of an outage gives a waiting run its turn, or 0 if no outage does.</summary>
+    public long TurnMs(OpenRun run, long nowMs)
+    {
+        foreach (var outage in (ReadOnlySpan<Outage>)[_latest, _longest])
+        {
+            // An end in the future shows that the clock was set back.
+            if (outage.HasHeldUp(run) && run.LastAttempt!.StartMs < outage.EndMs && outage.EndMs <= nowMs)
+                return outage.TurnMs(run);
+        }
+
+        return 0;
+    }
+
+    /// <summary>
+    /// For a run whose retry has just failed: since when it has failed while others succeed. 0 if none has succeeded
+    /// since its previous attempt, or if so many calls fail that bad luck can explain its failures.
+    /// </summary>
+    public long BadSinceMs(OpenRun run)
+    {
+        if (_lastSuccessMs <= run.LastAttempt!.StartMs || Math.Pow(_failureShare, run.Failures + 1) > Improbable)
+            return 0;
+        var outageEndMs = _latest.HasHeldUp(run) ? _latest.EndMs : _longest.HasHeldUp(run) ? _longest.EndMs : 0;
+        return Math.Max(run.RetrySinceMs, Math.Max(_firstSuccessMs, outageEndMs));
+    }
+
+    /// <summary>A time in which runs have failed and none has succeeded. The default value is none.</summary>
+    private readonly record struct Outage(long FromMs, long EndMs)
+    {
+        private const long MaxReplayMs = 5000;
+        private const int Speed = 20;
+
+        public long LengthMs => EndMs - FromMs;
+
+        /// <summary>
+        /// Whether the run has mostly failed during this outage. It may have begun a little earlier, because requests in
+        /// flight still succeed while a service shuts down.
+        /// </summary>
+        public bool HasHeldUp(OpenRun run) => FromMs - LengthMs <= run.FailingSinceMs && run.FailingSinceMs < EndMs;
+
+        /// <summary>
+        /// The scheduled times of the outage are replayed from its end, twenty times as fast and within five seconds.
+        /// So the oldest runs go first although each node knows only its own.
+        /// </summary>
+        public long TurnMs(OpenRun run)
+        {
+            var replayMs = Math.Min(LengthMs / Speed, MaxReplayMs);
+            var share = Math.Clamp((double)(run.ScheduledMs - FromMs) / LengthMs, -1, 1);
+            return EndMs + (long)(share * replayMs);
+        }
+    }
+}
