@@ -54,7 +54,7 @@ function isGenuine(request: Request, body: Buffer): boolean {
 async function createTasks(node: string, orders: Order[]): Promise<void> {
   const tasks = orders.map(({ id, expires }) => ({
     name: `order/${id}/cancel/${expires}`, format: String(expires), if_past: 'run',
-    callback: { url: cancelUrl.href, body: { id, expires } },
+    callback: { url: cancelUrl.href, timeout: '10s', body: { id, expires } },
   }))
   const response = await fetch(`${node}/xcron/createTasks`, {
     method: 'POST',

@@ -73,7 +73,7 @@ def create_tasks(node: str, orders: list[Order]) -> None:
     """Each time of an order has its own task. So it is safe to send a task twice or late, also from two instances."""
     tasks = [{
         "name": f"order/{order.id}/cancel/{order.expires}", "format": str(order.expires), "if_past": "run",
-        "callback": {"url": CANCEL_URL.geturl(), "body": order._asdict()},
+        "callback": {"url": CANCEL_URL.geturl(), "timeout": "10s", "body": order._asdict()},
     } for order in orders]
     call = Request(f"{node}/xcron/createTasks", json.dumps({"tasks": tasks}).encode())
     call.add_header("Content-Type", "application/json")
