@@ -23,6 +23,10 @@ internal sealed class OutcomeHistory
     // Since when runs have failed and none has succeeded.
     private long _downSinceMs;
 
+    // How many runs have begun to fail in that time, and when the last of them did.
+    private long _downRuns;
+    private long _newestDownMs;
+
     // A moving average: how likely a first attempt is to fail.
     private double _failureShare;
 
@@ -42,6 +46,8 @@ internal sealed class OutcomeHistory
             return;
         var sinceMs = Math.Max(failingSinceMs, _lastSuccessMs);
         _downSinceMs = _downSinceMs == 0 ? sinceMs : Math.Min(_downSinceMs, sinceMs);
+        _downRuns += isFirstAttempt ? 1 : 0;
+        _newestDownMs = Math.Max(_newestDownMs, sinceMs);
     }
 
     /// <summary>Returns whether this success ends an outage.</summary>
@@ -53,8 +59,10 @@ internal sealed class OutcomeHistory
             _firstSuccessMs = endMs;
         _lastSuccessMs = Math.Max(_lastSuccessMs, endMs);
 
-        var outage = new Outage(_downSinceMs, endMs);
+        var outage = new Outage(_downSinceMs, endMs, _downRuns, _newestDownMs);
         _downSinceMs = 0;
+        _downRuns = 0;
+        _newestDownMs = 0;
         if (outage.FromMs == 0 || outage.LengthMs < MinOutageMs)
             return false;
         _latest = outage;
@@ -89,27 +97,31 @@ internal sealed class OutcomeHistory
     }
 
     /// <summary>A time in which runs have failed and none has succeeded. The default value is none.</summary>
-    private readonly record struct Outage(long FromMs, long EndMs)
+    /// <param name="Runs">How many runs have begun to fail in it.</param>
+    /// <param name="NewestMs">When the last of them did.</param>
+    private readonly record struct Outage(long FromMs, long EndMs, long Runs, long NewestMs)
     {
+        private const long MinReplayMs = 300;
         private const long MaxReplayMs = 5000;
-        private const int Speed = 20;
+        private const int RunsPerMs = 2;
+        private const int MinSpeed = 20;
 
         public long LengthMs => EndMs - FromMs;
 
         /// <summary>
-        /// Whether the run has mostly failed during this outage. It may have begun a little earlier, because requests in
-        /// flight still succeed while a service shuts down.
+        /// Whether the run has mostly failed during this outage. It may have begun a little earlier, because requests
+        /// in flight still succeed while a service shuts down.
         /// </summary>
         public bool HasHeldUp(OpenRun run) => FromMs - LengthMs <= run.FailingSinceMs && run.FailingSinceMs < EndMs;
 
         /// <summary>
-        /// The scheduled times of the outage are replayed from its end, twenty times as fast and within five seconds.
-        /// So the oldest runs go first although each node knows only its own.
+        /// The scheduled times of the outage are replayed from its end, in about the time that it takes to send so many
+        /// runs. So the oldest runs go first although each node knows only its own.
         /// </summary>
         public long TurnMs(OpenRun run)
         {
-            var replayMs = Math.Min(LengthMs / Speed, MaxReplayMs);
-            var share = Math.Clamp((double)(run.ScheduledMs - FromMs) / LengthMs, -1, 1);
+            var replayMs = Math.Min(Math.Clamp(Runs / RunsPerMs, MinReplayMs, MaxReplayMs), LengthMs / MinSpeed);
+            var share = Math.Clamp((double)(run.ScheduledMs - FromMs) / Math.Max(1, NewestMs - FromMs), -1, 1);
             return EndMs + (long)(share * replayMs);
         }
     }
