@@ -60,7 +60,7 @@ internal sealed class QueryTaskEndpointTests
             {"task_id":"1002","create_time":"1800000000.250","type":2,"format":"+30m",
             "description":"Once, at 2027-01-15 08:30:00 UTC.","state":"scheduled",
             "run_count":0,"fail_count":0,"next_run_time":"1800001800.250","due_time":"1800001800.250",
-            "revision":"r8f46ee40f74a4","callback":{"url":"http://a.test/x",
+            "revision":"rcd7354bf2702d","callback":{"url":"http://a.test/x",
             "method":"POST","body":{},"timeout":120},"retry":{"for":86400},
             "last_run":null,"recent":[],"owner":"10.0.0.1:8899"}
             """.ReplaceLineEndings("")));

@@ -32,8 +32,8 @@ internal sealed class WorkTests : IDisposable
         await _world.PassAsync(5);
 
         var run = await RunAsync();
-        Assert.That(
-            (whileOpen, TextOf(run, "work"), TextOf(run, "work_detail")), Is.EqualTo(((string?)null, work, detail)));
+        var ofFirst = first switch { Refused => "not_started", 500 => "failed", _ => "unknown" };
+        Assert.That((whileOpen, TextOf(run, "work"), TextOf(run, "work_detail")), Is.EqualTo((ofFirst, work, detail)));
     }
 
     [Test]
