@@ -92,7 +92,7 @@ internal sealed class AcceptedFormsTests
         [
             await host.GetAsync($"/xcron/listRuns?since={query}&until={query}"),
             await host.GetAsync($"/xcron/timeline?from=1924300000&to={query}&step=10"),
-            await host.PostAsync("/xcron/runFailed", $$"""{"since":{{json}},"until":{{json}},"queue":null}"""),
+            await host.PostAsync("/xcron/runFailed", $$"""{"since":{{json}},"until":{{json}} }"""),
         ];
 
         using (Assert.EnterMultipleScope())

@@ -36,7 +36,7 @@ internal sealed class ChangeTasksTests
     }
 
     [TestCase("""{"action": "delete"}""", "has no filter")]
-    [TestCase("""{"action": "delete", "tag": [], "q": null}""", "has no filter")]
+    [TestCase("""{"action": "delete", "tag": [], "q": null}""", "tag is empty")]
     [TestCase("""{"action": "delete", "url_prefix": ""}""", "url_prefix is \"\"")]
     [TestCase("""{"action": "stop", "type": 1}""", "action is \"stop\"")]
     [TestCase("""{"type": 1}""", "\"action\" is missing")]

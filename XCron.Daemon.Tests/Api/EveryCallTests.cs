@@ -132,7 +132,9 @@ internal sealed class EveryCallTests
     {
         foreach (var field in call.Body!.Fields.Where(static field => !field.IsRefused))
         {
-            var value = call == ApiCalls.Backfill && field.Name == "plan" ? "\"0-1\"" : Right(field);
+            var value = call == ApiCalls.Backfill && field.Name == "plan" ? "\"0-1\""
+                : field.Name == "tag" ? "[\"team:a\"]"
+                : Right(field);
             var answer = await _host.PostAsync(call.Path, $"{{\"{field.Name}\":{value},\"{field.Name}\":{value}}}");
             Assert.That((answer.Status, answer.Code), Is.EqualTo((400, 1000)), answer.Text);
             Assert.That(answer.Message, Does.Contain($"field \"{field.Name}\" is given twice"));

@@ -37,7 +37,7 @@ internal sealed class OpenApiTests
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
         + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed"
-        + Marks + " address worker log";
+        + Marks + " address worker log waited";
 
     private const string Marks =
         " dismissed extra own_body had_failed backfill repeats_success off_schedule repeats_steps";
@@ -78,7 +78,8 @@ internal sealed class OpenApiTests
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by pause_time family match until note plan run_ids all_tasks all_pauses skip_healthy",
+                + "paused_by pause_time family match until note plan run_ids all_tasks all_pauses skip_healthy "
+                + "include_unknown since",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
@@ -176,7 +177,7 @@ internal sealed class OpenApiTests
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
                     + "debts summary count task_ids names before after") +
             "paused note pause " + Within("pause", "time by user note until") + "open_runs.held " +
-            "kept_until " + Within("open_runs", "failing_since retry_since unreported") +
+            "kept_until " + Within("open_runs", "failing_since retry_since unreported earliest_retry_time") +
             "backfill " + Within("backfill", "first_task_id stopped_run delayed_until all") +
             Within("backfill.stopped_run", FinishedRun) + Within(
                 "backfill.stopped_run.deciding_attempt", DecidingAttempt) +

@@ -189,7 +189,7 @@ internal sealed class HarmlessAdviceTests : IAsyncDisposable
         const string Slow = """ "retry": {"max_attempts": 5, "min_backoff": 600, "max_backoff": 600} """;
         await _world.CreateAsync("job", Nightly, $"{Slow}, \"overlap\": \"allow\"");
         await TypeAsync("xcron run job");
-        await TypeAsync("xcron run job");
+        await TypeAsync("xcron run job --extra");
 
         var outcome = await _desk.TypeAsync("xcron dismiss --state retrying --until 1s", seesPlan);
 

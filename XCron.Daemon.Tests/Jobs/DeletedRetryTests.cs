@@ -74,12 +74,12 @@ internal sealed class DeletedRetryTests
         await world.CreateAsync("job", "+1s", """ "retry": {"max_attempts": 2, "min_backoff": 5} """);
         await world.PassAsync(15);
         var backup = await world.BackupAsync();
-        await world.DoAsync("runTask", Job);
+        await world.OnJobAsync("runTask", "\"extra\": true");
         await world.PassAsync(15);
         await BeginRetryAsync(world, world.Calls[^1].RunId);
         await world.PassAsync(1);
         world.Respond = JobWorld.Always(HttpStatusCode.OK);
-        await world.DoAsync("runTask", Job);
+        await world.OnJobAsync("runTask", "\"extra\": true");
         Assert.That(await world.StatusesAsync("job"), Is.EqualTo("running ok failed"));
         await world.PassAsync(1);
 

@@ -109,7 +109,7 @@ internal sealed class OpenFailureTests : IDisposable
         await _world.DoAsync("pauseTask", """{"name": "settle"}""");
         for (var run = 0; run < 3; run++)
         {
-            await _world.DoAsync("runTask", """{"name": "settle"}""");
+            await _world.DoAsync("runTask", """{"name": "settle", "extra": true}""");
             await _world.PassAsync(1);
         }
 

@@ -304,7 +304,7 @@ internal sealed class RepairTests : IDisposable
     {
         await RunAsync(Every10, """ "keep_runs": 2, "retry": {"min_backoff": 6} """, 12);
         Mend();
-        await _world.OnJobAsync("runTask");
+        await _world.OnJobAsync("runTask", "\"extra\": true");
         await _world.RestartAsync(downSeconds: 9);
 
         var list = await _world.GetAsync($"listRuns?name=job&since={At(12)}");

@@ -9,8 +9,6 @@ namespace XCron.Daemon.Tests.Jobs;
 [Parallelizable(ParallelScope.All)]
 internal sealed class SurpriseWarningTests : IDisposable
 {
-    private const string Order = """{"name": "order"}""";
-
     private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.OK) };
 
     public void Dispose() => _world.Dispose();
@@ -82,24 +80,9 @@ internal sealed class SurpriseWarningTests : IDisposable
     {
         await FailOnceAsync("\"min_backoff\": 60");
 
-        var answer = await _world.DoAsync("runTask", Order);
+        var answer = await _world.DoAsync("runTask", """{"name": "order", "extra": true}""");
 
         Assert.That(WarningsOf(answer), Does.Contain($"Run {_world.Calls[0].RunId} was retrying"));
-    }
-
-    [TestCase("\"min_backoff\": 60", "cancel the run and retry it", "cancelRun retryRun")]
-    [TestCase("\"for\": 3600", "xcron retry", "retryRun")]
-    public async Task The_advice_for_a_new_body_sends_it(string retry, string advice, string calls)
-    {
-        await FailOnceAsync(retry);
-
-        var answer = await _world.DoAsync("updateTask", """{"name": "order", "callback": {"body": ["new"]}}""");
-
-        foreach (var call in calls.Split(' '))
-            await _world.DoAsync(call, $$"""{"run_id": "{{_world.Calls[0].RunId}}"}""");
-        await _world.PassAsync(1);
-        Assert.That(WarningsOf(answer), Does.Contain(advice));
-        Assert.That(_world.Calls[^1].Body, Does.Contain("new"));
     }
 
     [Test]

@@ -60,7 +60,7 @@ internal sealed class WaitingRunTests : IDisposable
     }
 
     [Test]
-    public async Task A_manual_run_that_waits_for_its_queue_sends_the_corrected_body_but_its_retry_keeps_that()
+    public async Task A_manual_run_that_waits_for_its_queue_sends_the_corrected_body_and_so_does_its_retry()
     {
         _world.Respond = JobWorld.Always(HttpStatusCode.InternalServerError);
         await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
@@ -73,7 +73,7 @@ internal sealed class WaitingRunTests : IDisposable
         await _world.DoAsync("updateTask", """{"name": "settle", "callback": {"body": [2]}}""");
         await _world.PassAsync(15);
 
-        Assert.That(_world.Calls, Has.Count.GreaterThan(1).And.All.Property("Body").EqualTo("[1]"));
+        Assert.That(_world.Calls.Select(static call => call.Body).Distinct(), Is.EqualTo(["[1]", "[2]"]));
     }
 
     [Test]
@@ -134,7 +134,7 @@ internal sealed class WaitingRunTests : IDisposable
                 await _world.StopsAsync(_world.Calls.FindLast(call => call.RunId == _world.Calls[0].RunId)!, "failed");
             await _world.PassAsync(2.25);
             if (attempt == 1)
-                await _world.DoAsync("runTask", """{"name": "settle"}""");
+                await _world.DoAsync("runTask", """{"name": "settle", "extra": true}""");
             await _world.PassAsync(1);
         }
 

@@ -47,10 +47,10 @@ internal sealed class CallChecks(
         CheckGivenUp(task);
     }
 
-    /// <summary>A run's id stands for one body; and with max_attempts 1 it is sent at most once.</summary>
+    /// <summary>The id of a periodic run stands for one body. With max_attempts 1, a run is sent once.</summary>
     private void CheckRun(TaskChronicle task, TargetCall[] calls)
     {
-        if (calls.Select(static call => call.Body).Distinct().Count() > 1)
+        if (task.FirstDefinition.Type == TaskType.Periodic && calls.DistinctBy(static call => call.Body).Count() > 1)
             wrong($"sent with another body under the same run id: {calls[^1]}: {calls[0].Body}, then {calls[^1].Body}");
 
         // If a node cannot connect and hands over, another node sends the run that the service has not seen.
@@ -145,17 +145,16 @@ internal sealed class CallChecks(
             wrong($"sent {call.StartMs - answer.EndedMs} ms after a delete was answered: {call}");
     }
 
-    /// <summary>In a long job, a worker's report counts for more than a 2xx. If that worker fails, a retry follows.
-    /// </summary>
-    private static bool HasWorkerReported(TaskChronicle task, TargetCall earlier, TargetCall call) =>
+    /// <summary>In a long job, a worker's report of a failure counts for more than a 2xx, so a retry follows.</summary>
+    private static bool HasWorkerFailed(TaskChronicle task, TargetCall earlier, TargetCall call) =>
         earlier.Token.Length > 0 && task.Log.Exists(happened => happened.Kind == LogKind.Report
             && happened.AtMs >= earlier.StartMs && happened.AtMs <= call.StartMs
-            && happened.After?.Runs.Find(call.Run) is { } run && run != happened.Before?.Runs.Find(call.Run));
+            && happened.After?.Runs.Find(call.Run)?.Failures > happened.Before?.Runs.Find(call.Run)?.Failures);
 
     private void CheckPair(TaskChronicle task, TargetCall earlier, TargetCall call, LogEvent grant)
     {
         if (earlier.Run == call.Run && earlier.IsOk && earlier.AnsweredMs <= call.StartMs
-            && !HasWorkerReported(task, earlier, call))
+            && !HasWorkerFailed(task, earlier, call))
         {
             Doubled++;
             if (quiet.IsFree(earlier.StartMs, call.StartMs) || !history.MayLoseOwners)

@@ -27,6 +27,7 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
             ["advised"] = person.Advised,
             ["paid nights"] = history.Calls.Count(static call => call is { Story: Night, IsOk: true }),
             ["paid months"] = history.Calls.Count(static call => call is { Story: Month, IsOk: true }),
+            ["pointed to a retry"] = person.Nights.Redirected,
             ["backups"] = person.Backups.Count,
             ["warned of a deadline"] = history.Operations.Count(static call => Says(call, "deadline of this run")),
             ["dismissed payouts"] = Dismissals().Count(),
@@ -47,11 +48,21 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
 
     private IEnumerable<string> PaidTwice() =>
         from call in history.Calls
-        where call.IsOk && call.Story is Night or Month
+        where call.IsOk && call.Story is Night or Month or Settle && !IsExtraAfterSuccess(call)
         group call by (call.Story, Period: PeriodOf(call.Story, call.ScheduledMs)) into calls
         let runs = calls.DistinctBy(static call => call.Run).ToList()
         where runs.Count > 1 && !history.Operations.Exists(call => Excuses(call, runs))
         select $"{NameOf(calls.Key.Story)} of {calls.Key.Period} is paid twice: {string.Join("; ", runs)}";
+
+    /// <summary>A slow call of runTask can arrive when the night is done. It then asks for a second run.</summary>
+    private bool IsExtraAfterSuccess(TargetCall call)
+    {
+        if (call.Story != Settle || call.ScheduledMs % HourMs == 0)
+            return false;
+        var firstMs = history.Calls.Find(one => one.Story == Settle && one.Run == call.Run)!.StartMs;
+        return history.Calls.Exists(one => one is { Story: Settle, IsOk: true } && one.StartMs < firstMs
+            && PeriodOf(Settle, one.ScheduledMs) == PeriodOf(Settle, call.ScheduledMs));
+    }
 
     /// <summary>The warning of an edit is about a time that is still to come. It does not cover a backfill, or a run
     /// that had already failed.</summary>

@@ -34,6 +34,8 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
 
     public int Advised { get; private set; }
 
+    public HurriedNights Nights => field ??= new(world, _shop, Restore);
+
     private Random Random => world.Random;
 
     private History History => world.History;
@@ -41,6 +43,7 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
     public void Begin()
     {
         _shop.Open();
+        Nights.Begin(plan.LengthMs);
         _client.Insist("setCalendar", Month, NewCalendar(), () =>
         {
             _client.Insist("createTask", Night, _shop.Periodic(Night), static () => { });
@@ -64,6 +67,7 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
     public void CatchUp(SimulationTurns turns)
     {
         _shop.IsDown = false;
+        _shop.IsSettleDown = false;
         for (var round = 0; round < MaxRounds && (round == 0 || Problems.Count > 0); round++)
         {
             turns.GoOn(HourMs / 6);

@@ -15,6 +15,7 @@ internal sealed class HurriedShop(SimulationPlan plan, SimulationWorld world)
 
     public const int Night = 0;
     public const int Month = 1;
+    public const int Settle = 2;
 
     // The first of each kind. The number of one is added.
     public const int Payout = 100;
@@ -30,12 +31,15 @@ internal sealed class HurriedShop(SimulationPlan plan, SimulationWorld world)
 
     public bool IsDown { get; set; }
 
+    public bool IsSettleDown { get; set; }
+
     public static int KindOf(int story) => story < Payout ? story : story / 100 * 100;
 
     public static string NameOf(int story) => KindOf(story) switch
     {
         Night => "night",
         Month => "month",
+        Settle => "settle",
         Payout => $"payout/{story}",
         Receipt => $"receipt/{story}",
         Refund => $"refund/{story}",
@@ -60,6 +64,8 @@ internal sealed class HurriedShop(SimulationPlan plan, SimulationWorld world)
     public static string Follower(int story, int payout) =>
         TaskOf(story, type: 1, $"@after {NameOf(payout)}{(KindOf(story) == Refund ? " fails" : "")}", Twice);
 
+    public static string Plain(string format) => TaskOf(Settle, type: 1, format, "\"timezone\":\"UTC\"");
+
     public string Periodic(int story) => TaskOf(
         story, type: 1, story == Night ? "0 10 * * *" : "0 10 1 * *",
         $"\"timezone\":\"UTC\",\"done_within\":7200,\"keep_runs\":1,{Twice}"
@@ -68,7 +74,7 @@ internal sealed class HurriedShop(SimulationPlan plan, SimulationWorld world)
 
     public void Open() => world.Target.Shop = call =>
     {
-        var works = !IsDown || _done.Contains((call.Task.Value, call.Run));
+        var works = !(call.Story == Settle ? IsSettleDown : IsDown) || _done.Contains((call.Task.Value, call.Run));
         if (works)
             _done.Add((call.Task.Value, call.Run));
         return (works ? 200 : 500, world.Random.Next(1, 50));

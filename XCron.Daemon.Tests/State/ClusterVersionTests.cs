@@ -20,7 +20,10 @@ internal sealed class ClusterVersionTests
     {
         var release = ReleasedFields.OfFloor;
         string[] gated =
-            ["ClaimRun.retry_at_ms", "FinishAttempt.earliest_retry_ms", "OpenRunMessage.earliest_retry_ms"];
+        [
+            "ClaimRun.retry_at_ms", "FinishAttempt.earliest_retry_ms", "OpenRunMessage.earliest_retry_ms",
+            "RunTask.alone", "RunTask.planned_ms", "FinishedRunMessage.waited_ms",
+        ];
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes
             .SelectMany(static message => message.Fields.InFieldNumberOrder());

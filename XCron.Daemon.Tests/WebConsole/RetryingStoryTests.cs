@@ -35,6 +35,68 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
     }
 
     [Test]
+    public async Task An_order_with_counted_attempts_is_tried_now_under_its_own_id()
+    {
+        await Server.PostAsync("/xcron/createTask", $$$"""
+            {"name": "counted", "type": 2, "format": "+0s", "callback": {"url": "{{{Receiver.Url}}}"},
+             "retry": {"max_attempts": 3, "min_backoff": 200}}
+            """);
+        await Tab.GoToAsync("/tasks/counted");
+        await Expect(Tab.Page.Locator("header .status")).ToHaveTextAsync("retrying");
+        await Expect(Tab.Button("Run now")).ToHaveCountAsync(0);
+
+        await Tab.ClickAndConfirmAsync("Try now", "Try counted now?");
+
+        var calls = await Receiver.WaitForAsync(2);
+        Assert.That(calls.DistinctBy(static call => call.RunId).Count(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task The_button_for_orders_whose_work_is_unknown_ends_their_problem()
+    {
+        Receiver.Answer = static _ => HttpStatusCode.GatewayTimeout;
+        foreach (var order in (int[])[1, 2, 3])
+        {
+            await Server.PostAsync("/xcron/createTask", $$$"""
+                {"name": "order/{{{order}}}", "type": 2, "format": "+0s", "callback": {"url": "{{{Receiver.Url}}}"},
+                 "retry": {"max_attempts": 1}}
+                """);
+        }
+
+        await Tab.GoToAsync("/");
+        await Tab.SeesAsync("3 tasks");
+        await Tab.Button("Retry all").WaitForAsync();
+        Receiver.Answer = static _ => HttpStatusCode.OK;
+
+        await Tab.ClickAndConfirmAsync("Retry all", "may already have done 3 runs");
+
+        await Expect(Tab.Button("Retry all")).ToHaveCountAsync(0);
+        var calls = await Receiver.WaitForAsync(6);
+        Assert.That(calls.DistinctBy(static call => call.RunId).Count(), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task The_button_for_a_retrying_night_ends_its_problem()
+    {
+        var node = await Daemons.StartOneAsync(["--alerts.late_after", "1"]);
+        await using var tab = await Browser.OpenAsync(node.HttpAddress);
+        await node.PostAsync("/xcron/createTask", $$$"""
+            {"name": "night", "type": 1, "format": "0 4 1 1 *", "callback": {"url": "{{{Receiver.Url}}}"},
+             "retry": {"max_attempts": 3, "min_backoff": 200}}
+            """);
+        await node.PostAsync("/xcron/runTask", """{"name": "night"}""");
+        await tab.GoToAsync("/");
+        await tab.Button("Try now").WaitForAsync();
+        Receiver.Answer = static _ => HttpStatusCode.OK;
+
+        await tab.ClickAndConfirmAsync("Try now", "night");
+
+        await Expect(tab.Button("Try now")).ToHaveCountAsync(0);
+        var calls = await Receiver.WaitForAsync(2);
+        Assert.That(calls.DistinctBy(static call => call.RunId).Count(), Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task During_an_outage_Queues_and_Failures_lead_to_the_runs_that_are_retrying()
     {
         await Tab.GoToAsync("/failures");

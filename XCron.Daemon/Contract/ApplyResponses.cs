@@ -103,8 +103,11 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
     [Description("For a resume: the pauses that it ends, the one with the most tasks first.")]
     public IReadOnlyList<EndedPause>? Pauses { get; init; }
 
-    [Description("For retry and dismiss: how many runs that were.")]
+    [Description("For retry, dismiss and repeat: how many runs that were.")]
     public long? Runs { get; init; }
+
+    [Description("For retry: how many of these runs the service may have done already.")]
+    public long Unknown { get; init; }
 
     [Description("What it has left out. The warnings say how to reach it.")]
     public IReadOnlyList<LeftOutRuns>? LeftOut { get; init; }
@@ -156,13 +159,17 @@ internal sealed record LeftOutRuns
     public const string Retrying = "retrying";
     public const string Backoff = "backoff";
     public const string Periodic = "periodic";
+    public const string Expired = "expired";
+    public const string Forgotten = "forgotten";
     public const string NotShown = "not_shown";
     public const string NoRoom = "no_room";
 
-    [Description($"{Dismissed}, {Paused}, {Retrying}, {Backoff}, {Periodic}, {NotShown}, {NoRoom}, or a caution.")]
+    [Description(
+        $"{Dismissed}, {Paused}, {Retrying}, {Backoff}, {Periodic}, {Expired}, {Forgotten}, {NotShown}, {NoRoom}, or a "
+        + "caution.")]
     public required string Reason { get; init; }
 
-    [Description("How many runs. With periodic, and for a pause, a resume or a delete: how many tasks.")]
+    [Description("How many runs. With periodic or forgotten, and for a pause, a resume or a delete: how many tasks.")]
     public required long Count { get; init; }
 }
 

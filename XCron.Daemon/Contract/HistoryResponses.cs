@@ -52,7 +52,7 @@ internal sealed record PastRunResponse
     [Description("When its last attempt started.")]
     public required Moment? StartTime { get; init; }
 
-    [Description("When the run ended, or when it was deleted or dismissed.")]
+    [Description("When its last attempt ended, or when it was skipped, cancelled, deleted or dismissed.")]
     public required Moment? EndTime { get; init; }
 
     [Description("The number of its last attempt; 0 if it has had none.")]

@@ -18,8 +18,8 @@ internal sealed record PlanPreview
 
     [Description(
         $"What a person must agree to: {Confirmations.Succeeded}, {Confirmations.Dismissed}, {Confirmations.NotOwed}, "
-        + $"{Confirmations.NotDue}, {Confirmations.LaterRuns} or {Confirmations.DifferentPauses}. The warnings explain "
-        + "each.")]
+        + $"{Confirmations.NotDue}, {Confirmations.LaterRuns}, {Confirmations.Unknown} or "
+        + $"{Confirmations.DifferentPauses}. The warnings explain each.")]
     public required IReadOnlyList<string> Confirm { get; init; }
 }
 
@@ -58,5 +58,6 @@ internal static class Confirmations
     public const string NotOwed = "not_owed";
     public const string NotDue = "not_due";
     public const string LaterRuns = "later_runs";
+    public const string Unknown = "unknown";
     public const string DifferentPauses = "different_pauses";
 }

@@ -18,7 +18,7 @@ internal record RunResponse
     [WrittenWith("attempt")]
     public Moment? StartTime { get; init; }
 
-    [Description("When it ended; null while it is in progress.")]
+    [Description("When its last attempt ended, or when it was skipped or cancelled. null while it is in progress.")]
     [WrittenWith("attempt")]
     public Moment? EndTime { get; init; }
 

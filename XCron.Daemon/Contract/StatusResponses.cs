@@ -225,6 +225,9 @@ internal sealed record ActionFilter
 
     [Description("Their ids.")]
     public IReadOnlyList<string>? TaskIds { get; init; }
+
+    [Description("True if the retry must also send runs that the service may have done.")]
+    public bool IncludeUnknown { get; init; }
 }
 
 /// <summary>The values of <see cref="NextStep.Action"/>. Scripts use these, so they never change.</summary>

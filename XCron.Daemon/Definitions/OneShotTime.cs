@@ -44,6 +44,11 @@ internal static class OneShotTime
     public static bool HasOffsetOf(ReadOnlySpan<byte> format, string timezone) =>
         Parse(format).HasOffsetOf(timezone) == true;
 
+    /// <summary>The time that a format stands for, also if it has passed. A delay counts from nowMs.</summary>
+    /// <param name="timezone">Empty for none.</param>
+    public static long DueMs(ReadOnlySpan<byte> format, string timezone, long nowMs) =>
+        DueMs(TimeParser.Parse(format, nowMs).InZone(timezone.Length == 0 ? null : timezone));
+
     /// <summary>Reads a format. Returns the error, or null.</summary>
     /// <param name="timezone">Empty for none.</param>
     /// <param name="retention">

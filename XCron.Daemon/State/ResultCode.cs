@@ -129,6 +129,12 @@ internal static class ResultCode
     /// <summary>RunTask: the task has retry.for, and its time has come. The run has not begun.</summary>
     public const int WaitsForService = 56;
 
+    /// <summary>RunTask: a run waits for its retry, and the new one would do the same work.</summary>
+    public const int RetryWaits = 57;
+
+    /// <summary>RunTask: the task may have forgotten a run that the same plan has started.</summary>
+    public const int PlanForgotten = 58;
+
     /// <summary>Restore: another task that must be written together with this one was refused.</summary>
     public const int ChainRefused = 60;
 

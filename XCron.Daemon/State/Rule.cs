@@ -299,4 +299,16 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// must have finished. This includes the attempt of a node that has died. New tasks get longer default timeouts.
     /// </summary>
     public static Rule LostContact => new(ClusterVersion.V012);
+
+    /// <summary>
+    /// <c>runTask</c> starts no run beside a retry, and only one run for each plan. <c>retryRun</c> ends any wait for a
+    /// retry, also with <c>max_attempts</c>.
+    /// </summary>
+    public static Rule RunsByHandOnce => new(ClusterVersion.V012);
+
+    /// <summary>The next attempt of a one-time task sends the body of the latest update.</summary>
+    public static Rule OneTimeRunsTakeUpdates => new(ClusterVersion.V012);
+
+    /// <summary>A run that ends while it waits for a retry stores how long it has waited.</summary>
+    public static Rule StoredWaits => new(ClusterVersion.V012);
 }

@@ -7,9 +7,9 @@ namespace XCron.Daemon.StatusMessages;
 internal static class ActionMessages
 {
     public static NextStep[]? Describe(IEnumerable<NextStep>? actions, TaskTime? run, Language language) =>
-        actions?.Select(step => step with { Text = Of(step.Action, run?.Caution)?.In(language) }).ToArray();
+        actions?.Select(step => step with { Text = Of(step, run?.Caution)?.In(language) }).ToArray();
 
-    private static Wording? Of(string action, string? caution) => action switch
+    private static Wording? Of(NextStep step, string? caution) => step.Action switch
     {
         NextActions.Retry when caution == Cautions.PastDeadline =>
             new("Sends the run now, after its deadline.", "立即发送这次执行，尽管已过最晚开始时间。"),
@@ -19,6 +19,9 @@ internal static class ActionMessages
             new("Sends the run. Its work could be done twice.", "发送这次执行，工作可能重复。"),
         NextActions.Retry => new("Sends the run with its own id.", "用原来的 ID 发送这次执行。"),
         OtherActions.TryNow => new("Sends the next attempt now.", "立即发送下一次尝试。"),
+        OtherActions.RetryAll when step.Filter is { IncludeUnknown: true } => new(
+            "Sends these runs, each with its own id. The service may have done some, and could do them twice.",
+            "用各自原来的 ID 发送这些执行。服务可能已经做完其中一些，工作可能重复。"),
         OtherActions.RetryAll => new("Sends these runs, each with its own id.", "用各自原来的 ID 发送这些执行。"),
         NextActions.Dismiss => new(
             "xcron stops asking for this run. Only for work that is done or not needed.",

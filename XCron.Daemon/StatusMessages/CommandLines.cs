@@ -17,6 +17,8 @@ internal static partial class CommandLines
 
     public static string Show(string target) => $"xcron get {target}";
 
+    public static string Retry(string runId) => $"xcron retry {runId}";
+
     public static string MakeUp(string target, long timeMs, Zone zone) =>
         $"xcron retry {target} --at {Exact(timeMs, zone)}";
 
@@ -68,7 +70,8 @@ internal static partial class CommandLines
         return $"xcron {verb} {Option(tasks.Match is null ? "family" : "match", name)}"
             + (team is null || name.StartsWith(team, StringComparison.Ordinal) ? "" : $" {Option("prefix", team)}")
             + (tasks.State is null ? "" : $" --state {tasks.State}")
-            + (tasks.LastRun is null ? "" : " --failing");
+            + (tasks.LastRun is null ? "" : " --failing")
+            + (tasks.IncludeUnknown ? " --include-unknown" : "");
     }
 
     public static string ForTasks(string verb, IEnumerable<FoundTask> tasks) =>

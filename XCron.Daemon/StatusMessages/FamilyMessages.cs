@@ -44,6 +44,16 @@ internal static class FamilyMessages
         };
         if (CommandOf(found, OtherActions.RetryAll) is not { } command)
             return message;
+        if (found.Actions!.Any(static step => step.Filter is { IncludeUnknown: true }))
+        {
+            return message.Advise(
+                NextActions.Verify,
+                "The service may have done some of them. Ask it, and dismiss those. Then retry the others, or all if "
+                    + $"the service recognises a run id: {command}",
+                $"服务可能已经做完其中一些。请先向服务核实并忽略它们，再重试其余的；如果服务能识别执行 ID，也可以全部重试：{command}",
+                LookAt(found, "failed"));
+        }
+
         message = message.Advise(
             NextActions.Retry, "When the service works again, retry all of them.", "服务恢复后，请重试全部任务。", command);
         return message with { HasStoppedRetrying = true };
@@ -88,6 +98,14 @@ internal static class FamilyMessages
                 new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"),
                 CauseMessages.OfSeveral(found) ?? LastAttemptOf(found),
                 found.UrlChanged ? null : LostContactMessages.Of(found.Detail)));
+        if (CommandOf(found, OtherActions.TryNow) is { } tryNow)
+        {
+            return message.Advise(
+                NextActions.FixService,
+                "xcron keeps trying. Check that service. When it works again, you can send the next attempt at once.",
+                "xcron 会继续尝试。请检查该服务；服务恢复后，可以立即发送下一次尝试。", tryNow);
+        }
+
         if (found.CatchingUp)
         {
             return message.Advise(

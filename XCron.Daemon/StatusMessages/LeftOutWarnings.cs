@@ -43,6 +43,16 @@ internal static class LeftOutWarnings
                 "Left out: {0}. To dismiss their runs too, add until (--until).",
                 "已排除 {1} 个周期任务。要一并忽略它们的执行，请加上 until。",
                 InWords.Count(count, "periodic task", "periodic tasks"), count),
+            LeftOutRuns.Expired => new(
+                "Left out, because they have expired at their deadline: {0}. To send them late, use the filter "
+                + "state=expired (--state expired).",
+                "已排除因错过最晚开始时间而过期的 {1} 次执行。仍要补发，请使用筛选条件 state=expired（--state expired）。",
+                runs, count),
+            LeftOutRuns.Forgotten => new(
+                "Runs of that time may be missing, because xcron has forgotten them: {0}. To repeat whole days, use "
+                + "xcron backfill --again.",
+                "{1} 个任务已不再保留这段时间内较早的执行，它们不会被重做。要重做整天，请使用 xcron backfill --again。",
+                InWords.Count(count, "task", "tasks"), count),
             LeftOutRuns.NotShown => new(
                 "Left out, because they have failed or changed since the plan: {0}. To reach them, repeat the action.",
                 "已排除在计划之后失败或发生变化的 {1} 次执行。如需处理，请再操作一次。",
@@ -64,6 +74,11 @@ internal static class LeftOutWarnings
                 "Left out, because a person may have dealt with them: {0}. Status says how. Retry or dismiss each by "
                 + "name.",
                 "已排除可能已有人处理的 {1} 次执行，详情见 status。请单独重试或忽略。",
+                runs, count),
+            Cautions.InDoubt => new(
+                "Left out, because their work may be done: {0}. Ask the service. To retry them all, add "
+                + "include_unknown (--include-unknown) to a retry by a filter.",
+                "已排除可能已经完成的 {1} 次执行。请先向服务核实。要全部重试，请在按筛选条件重试时加上 include_unknown（--include-unknown）。",
                 runs, count),
             _ => new(
                 "Left out, because their work may be done: {0}. Ask the service, and retry or dismiss each by name.",

@@ -114,7 +114,7 @@ internal static class ApiCalls
         });
 
     public static readonly ApiCall ChangeTasks = Declare(
-        new("/xcron/changeTasks", ApiRole.Operate, "Pauses, resumes, deletes, retries or dismisses matching tasks.")
+        new("/xcron/changeTasks", ApiRole.Operate, "Pauses, resumes or deletes tasks, or repairs their runs.")
         {
             Binding = Pipeline.Post(
                 ChangeTasksOperation.Fields,

@@ -51,7 +51,7 @@ internal sealed class AuditFields
             + "started remaining left_out dry_run next_runs",
             ("changes", Change), ("preview", Preview)),
         [typeof(ChangeTasksResponse)] = new(
-            "dry_run changed unchanged refused runs_now runs task_ids",
+            "dry_run changed unchanged refused runs_now runs unknown task_ids",
             ("pauses", new("paused_by pause_user pause_note paused_until count pause_time")), ("preview", Preview),
             ("left_out", new("reason count")), ("tasks", Match), ("errors", Match)),
         [typeof(ApplyResponse)] = new(

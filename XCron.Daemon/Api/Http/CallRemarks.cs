@@ -20,18 +20,21 @@ internal static class CallRemarks
         "pauseTask" =>
             "Retries wait, but an attempt in progress goes on. A later pause or resume replaces until.",
         "changeTasks" =>
-            "It needs at least one filter. It writes 500 tasks at a time, and goes on if you disconnect. After an "
+            "It needs at least one filter, and refuses one that is null or empty. "
+            + "It writes 500 tasks at a time, and goes on if you disconnect. After an "
             + "error, data says how far it got, and you can send it again. To change only what a person has seen, make "
             + "a dry run, and send its plan. A dry run of over a million items has no plan. retry sends unresolved "
             + "runs with their own ids. dismiss ends the failures of one-time tasks, and with until or run_ids those "
-            + "of periodic tasks too.",
+            + "of periodic tasks too. repeat sends the ended runs from since on again with new ids, also those that "
+            + "have succeeded. It needs a plan, and the role write.",
         "apply" =>
             "All changes are made, or none. An option that you leave out gets its default. A task keeps only its "
             + "timezone, its must_report and a day_off of skip. prune never deletes queues or calendars. A task that "
             + "has finished stays in its set, so no apply starts it again. A dry run needs only the role read.",
         "runTask" =>
-            "It also works on a paused or finished task. Without scheduled_time and again, each call is another run "
-            + "with a new id. A run with its own body replaces no other run, and keeps that body for its retries.",
+            "It also works on a paused or finished task. Without scheduled_time, again and plan, each call is another "
+            + "run with a new id. While a run waits for its retry, such a call is refused unless it has extra or a "
+            + "body. A run with its own body replaces no other run, and keeps that body for its retries.",
         "retryRun" =>
             "The run gets its retries anew, with the present definition of its task. A run that waits for a retry "
             + "gets that attempt now. Nothing is sent if the run has succeeded. A dismissed or forgotten run is sent "

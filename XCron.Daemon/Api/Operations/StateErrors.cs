@@ -5,6 +5,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Raft;
@@ -51,7 +52,10 @@ internal static class StateErrors
         ResultCode.BodyForgotten => Conflict(ActionRefusals.BodyForgotten, ApiReason.BodyForgotten),
         ResultCode.TakesNoBody => ApiError.BadRequest(ActionRefusals.TakesNoBody),
         ResultCode.RunGoingOn => Conflict(ActionRefusals.RunInProgress, ApiReason.RunInProgress),
-        ResultCode.StillRetrying => Conflict(ActionRefusals.StillRetrying, ApiReason.RunInProgress),
+        ResultCode.StillRetrying =>
+            Conflict(ActionRefusals.StillRetrying(RetryOf(state, about)), ApiReason.RunInProgress),
+        ResultCode.RetryWaits => Conflict(ActionRefusals.RetryWaits(RetryOf(state, about)), ApiReason.RunInProgress),
+        ResultCode.PlanForgotten => Conflict(ActionRefusals.PlanIsOutdated, ApiReason.ConcurrentChange),
         ResultCode.WaitsForService => Conflict(ActionRefusals.WaitsForService, ApiReason.RunInProgress),
         ResultCode.StillDue => Conflict(ActionRefusals.StillDue),
         ResultCode.RunIsOver => Conflict(ActionRefusals.RunIsOver, ApiReason.RunEnded),
@@ -115,6 +119,13 @@ internal static class StateErrors
 
     public static ApiError MissingCalendar(string name) => ApiError.BadRequest(
         TaskRefusals.UnknownCalendar(Shown.Text(name)));
+
+    /// <summary>The run that waits for its retry, as "xcron retry" takes it. It may have ended since.</summary>
+    private static string RetryOf(StateAccess state, Subject about) => about.Task.FindIn(state.Tasks) switch
+    {
+        { } task when ManualRunCheck.FindRetrying(task) is { } run => RunId.Format(task.Id, run.Sequence),
+        var task => task?.Id.ToString() ?? "TASK",
+    };
 
     /// <summary>The time of a one-time task can no longer change.</summary>
     private static ApiError TimeIsOver(ChangeResult task)

@@ -52,7 +52,8 @@ internal static class DismissCommand
             return cli.Get(Chain) || cli.Get(Continue) || cli.Get(Skip) || at is not null
                 ? throw CommandException.Usage("a filter takes only --until; name a task for the other options")
                 : await new MatchingRepair(
-                    cli, "dismiss", TaskDates.OfThisMachine(cli, Until).GetEnd(Until, isIncluded: true)).RunAsync();
+                    cli, "dismiss", TaskFilters.Body(cli),
+                    TaskDates.OfThisMachine(cli, Until).GetEnd(Until, isIncluded: true)).RunAsync();
         }
 
         var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;

@@ -5,14 +5,24 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>retry and dismiss with filters. The node finds the runs; this shows them, asks, and reports.</summary>
-/// <param name="action">retry or dismiss.</param>
-/// <param name="until">The last time to dismiss, or null.</param>
-internal sealed class MatchingRepair(Invocation cli, string action, Moment? until = null)
+/// <summary>
+/// retry, dismiss and "run --again" for many runs. The node finds the runs; this shows them, asks, and reports.
+/// </summary>
+/// <param name="action">retry, dismiss or repeat.</param>
+/// <param name="fields">The filters, and any other fields of the request.</param>
+/// <param name="until">The last time to dismiss or repeat, or null.</param>
+internal sealed class MatchingRepair(Invocation cli, string action, JsonObject fields, Moment? until = null)
 {
     private const int MaxNamed = 10;
 
-    private bool Retries => action == "retry";
+    private bool Repeats => action == "repeat";
+
+    private (string Question, string Done) Verbs => action switch
+    {
+        "retry" => ("Retry", "Retried"),
+        "dismiss" => ("Dismiss", "Dismissed"),
+        _ => ("Repeat", "Repeated"),
+    };
 
     /// <summary>
     /// True if the command has filters, and false if it names a task. Throws if it has both, neither, or an empty
@@ -31,8 +41,8 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync()
     {
-        var fields = TaskFilters.Body(cli);
-        fields["skip_healthy"] = true;
+        if (!Repeats)
+            fields["skip_healthy"] = true;
         var request = Plans.OfBulk(action, fields, until);
         var plan = (await cli.Api.PlanAsync<ChangeTasksResponse>(request)).Data;
         foreach (var task in plan.Tasks.Take(MaxNamed))
@@ -40,11 +50,12 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
         if (plan.Changed > MaxNamed)
             cli.Terminal.Note($"  and {Words.Number(plan.Changed - MaxNamed)} more");
 
-        var what = $"{Words.Count(plan.Runs ?? 0, "unresolved run")} of {Words.Count(plan.Changed, "task")}";
+        var runs = Words.Count(plan.Runs ?? 0, Repeats ? "run" : "unresolved run");
+        var what = $"{runs} of {Words.Count(plan.Changed, "task")}";
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {action} {what}.", JsonOf(plan));
-        var question = $"{(Retries ? "Retry" : "Dismiss")} {what}?";
-        return Report(plan.Changed == 0 ? plan : await cli.AskAndChangeAsync(request, plan, question));
+        var question = $"{Verbs.Question} {what}?";
+        return Report(plan.Changed == 0 ? plan : await cli.AskAndChangeAsync(request, plan, question, Repeats));
     }
 
     /// <summary>
@@ -65,7 +76,7 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
     private int Report(ChangeTasksResponse outcome)
     {
         cli.Report(
-            $"{(Retries ? "Retried" : "Dismissed")} {Words.Count(outcome.Runs ?? 0, "run")}.",
+            $"{Verbs.Done} {Words.Count(outcome.Runs ?? 0, "run")}.",
             JsonElement.Parse(JsonOf(outcome).ToJsonString()));
         if (outcome.Refused > 0)
         {

@@ -50,15 +50,19 @@ internal static class Plans
     }
 
     /// <summary>Asks, and changes what the plan has counted. --yes agrees to all that the filters find.</summary>
+    /// <param name="needsPlan">Whether the plan is sent even with --yes.</param>
     public static async Task<ChangeTasksResponse> AskAndChangeAsync(
-        this Invocation cli, ApiRequest request, ChangeTasksResponse plan, string question)
+        this Invocation cli, ApiRequest request, ChangeTasksResponse plan, string question, bool needsPlan = false)
     {
         cli.ShowEffects(plan.Preview);
         request = request with { Tasks = plan.Changed + plan.Unchanged + plan.Refused };
-        if (!cli.Asks)
+        if (!cli.Asks && !needsPlan)
             return (await cli.Api.SendAsync<ChangeTasksResponse>(request)).Data;
         if (plan.Plan is not { } token)
-            throw CommandException.Usage("these are too many for a question; use narrower filters, or add --yes");
+        {
+            throw CommandException.Usage(
+                $"these are too many for a question; use narrower filters{(needsPlan ? "" : ", or add --yes")}");
+        }
 
         await cli.ConfirmAsync(question);
         return (await cli.Api.CarryOutAsync<ChangeTasksResponse>(request with { IsRepeatable = true }, token)).Data;

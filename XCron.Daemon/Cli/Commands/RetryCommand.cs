@@ -18,13 +18,16 @@ internal static class RetryCommand
     private static readonly Option<bool> All =
         Options.Switch("--all", "Show all unresolved runs, and retry them oldest first");
 
+    private static readonly Option<bool> IncludeUnknown =
+        Options.Switch("--include-unknown", "With a filter: also runs with max_attempts 1 whose work may be done");
+
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
-        Takes = [Task, RunCommand.Wait, At, All, .. TaskFilters.All],
+        Takes = [Task, RunCommand.Wait, At, All, IncludeUnknown, .. TaskFilters.All],
         Remarks = "By default, it retries the latest failed run that is still unresolved. A "
             + "service that uses the run id as its idempotency key does not repeat what it has done. With "
-            + "in_order, it sends the run that blocks the others now, also if that is another task's. With retry.for, "
-            + "it sends the next attempt now.",
+            + "in_order, it sends the run that blocks the others now, also if that is another task's. If a run "
+            + "waits for its retry, it sends the next attempt now.",
         Examples =
         [
             "xcron retry pay/settle --wait",
@@ -57,10 +60,16 @@ internal static class RetryCommand
             throw CommandException.Usage("use --at or --all, but not both");
         if (MatchingRepair.IsAsked(cli, Task))
         {
-            return at is not null || cli.Get(RunCommand.Wait)
-                ? throw CommandException.Usage("a filter such as --prefix takes no --at and no --wait")
-                : await new MatchingRepair(cli, "retry").RunAsync();
+            if (at is not null || cli.Get(RunCommand.Wait))
+                throw CommandException.Usage("a filter such as --prefix takes no --at and no --wait");
+            var fields = TaskFilters.Body(cli);
+            if (cli.Get(IncludeUnknown))
+                fields["include_unknown"] = true;
+            return await new MatchingRepair(cli, "retry", fields).RunAsync();
         }
+
+        if (cli.Get(IncludeUnknown))
+            throw CommandException.Usage("--include-unknown needs a filter; a run that you name is sent anyway");
 
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
@@ -72,20 +81,12 @@ internal static class RetryCommand
         if (cli.Get(All))
             return await new TaskRepair(cli, task).RunAsync();
 
-        // The run to retry is, in this order: the one that the user has named; with in_order or retry.for, one that
-        // waits for its next attempt; the one that the node names in next_repair.
+        // The run to retry is, in this order: the one that the user has named; the one that the node names in
+        // next_repair; one that waits for its next attempt.
         if ((named?.Data.ScheduledTime ?? at) is { } time)
             return await RepairAsync(cli, task, time, named?.Data.RunId);
-        if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true } or { Paused: true })
-            && await FindRetryingAsync(cli, task) is { } open)
+        if (task.NextRepair is null && await FindRetryingAsync(cli, task) is { } open)
             return await RepairAsync(cli, task, open.ScheduledTime, open.RunId);
-
-        if (task is { NextRepair: null, NextAttemptTime: { } attempt })
-        {
-            throw new CommandException(
-                ExitCode.Failed,
-                $"{task.Label} is still retrying; its next attempt is at {cli.Times.WithOffset(attempt)}");
-        }
 
         var next = task.NextRepair ?? throw new CommandException(
             ExitCode.Failed,

@@ -4,10 +4,11 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>"xcron run": starts a run for now or for a past time, repeats a run, or follows one.</summary>
+/// <summary>"xcron run": starts a run for now or for a past time, repeats runs, or follows one.</summary>
 internal static class RunCommand
 {
-    private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
+    private static readonly Argument<string> Task =
+        TaskLookup.Argument("A name or an id, or the id of a run", isOptional: true);
 
     public static readonly Option<bool> Wait =
         Options.Switch("--wait", "Follow the run, and exit with 0 only if it succeeds", "-w");
@@ -16,23 +17,34 @@ internal static class RunCommand
         Options.Text("--at", "TIME", "Send the run of this time, unless it has been sent");
 
     private static readonly Option<bool> Again =
-        Options.Switch("--again", "Repeat the last failed run, or the one that --at or the id names");
+        Options.Switch("--again", "Repeat the last failed run, the one that --at or the id names, or all --since");
+
+    private static readonly Option<string> Since =
+        Options.Text("--since", "TIME", "With --again: repeat all runs from this time on, also successful ones");
+
+    private static readonly Option<string> Until =
+        Options.Text("--until", "TIME", "With --since: the last time or day to repeat");
 
     private static readonly Option<bool> Extra =
-        Options.Switch("--extra", "Run a one-time task now, although it will also run at its time");
+        Options.Switch("--extra", "Run now, although a one-time task has yet to run or a run waits for its retry");
 
     public static readonly CliCommand Command =
         new("run", "Run a task now, send a skipped run, or repeat one", RunAsync)
     {
-        Takes = [Task, Wait, At, Again, Extra, OwnBody.Body, OwnBody.Text, OwnBody.FileOfText],
+        Takes =
+        [
+            Task, Wait, At, Again, Since, Until, Extra, OwnBody.Body, OwnBody.Text, OwnBody.FileOfText,
+            .. TaskFilters.All,
+        ],
         Remarks = "The schedule does not change. With the id of a run, --wait alone only follows it. Ctrl-C stops "
-            + "waiting, but does not cancel the run.",
+            + "waiting, but does not cancel the run. Filters need --again and --since.",
         Examples =
         [
             "xcron run pay/settle --wait",
             "xcron run pay/settle --body @merchant7.json",
             "xcron run pay/settle --at '2026-12-24 01:00'",
             "xcron run pay/settle --at '2026-12-24 01:00 Asia/Shanghai'",
+            "xcron run --again --match 'order/*/cancel' --since 3h --until 2h",
         ],
     };
 
@@ -40,6 +52,15 @@ internal static class RunCommand
     {
         var at = cli.GetTime(At);
         var own = await OwnBody.ReadAsync(cli, OwnBody.Body, OwnBody.Text);
+
+        if (cli.Get(Task) is null && TaskFilters.Query(cli) is [])
+            throw CommandException.Usage("name a TASK");
+        if (MatchingRepair.IsAsked(cli, Task) || (cli.Get(Since) ?? cli.Get(Until)) is not null)
+        {
+            return own is not null || at is not null || cli.Get(Wait) || cli.Get(Extra)
+                ? throw CommandException.Usage("a filter or --since takes no --at, --wait, --extra or body")
+                : await RepeatAllAsync(cli);
+        }
 
         // named is the run whose id is the argument. It is null if the argument names a task.
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
@@ -54,6 +75,21 @@ internal static class RunCommand
         at = await dates.GetRunAsync(At, task);
         dates.ShowInZone();
         return await Holdup.ExplainAsync(cli, task, () => StartAsync(cli, task, named?.Data.RunId, at, own));
+    }
+
+    private static async Task<int> RepeatAllAsync(Invocation cli)
+    {
+        if (!cli.Get(Again) || cli.Get(Since) is null)
+        {
+            throw CommandException.Usage(
+                "to repeat many runs with new ids, give --again and --since. After a failure, use xcron retry");
+        }
+
+        var task = cli.Get(Task) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
+        var dates = await TaskDates.OfAsync(cli, task, Since, Until);
+        var fields = task is null ? TaskFilters.Body(cli) : new() { ["task_ids"] = new JsonArray(task.TaskId) };
+        fields["since"] = dates.GetTime(Since).ToApi();
+        return await new MatchingRepair(cli, "repeat", fields, dates.GetEnd(Until, isIncluded: true)).RunAsync();
     }
 
     /// <param name="runId">The run to repeat, if its id was the argument.</param>

@@ -185,9 +185,10 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         var wasAsked = _asked.Remove((before.Id, run.Sequence), out var asked);
 
         // The row names who has asked for the run. It names who has asked to cancel it only if it ended as cancelled.
-        // If a person's command ends the run at once, that person comes first.
+        // A person whose command cancels or skips the run comes first. A dismissal has a row of its own.
         var namesAsker = wasAsked && (!asked.Cancels || status == HistoryStatus.Cancelled);
-        Add(before, run, status, _author ?? (namesAsker ? asked.Who : null));
+        var endedBy = status is HistoryStatus.Cancelled or HistoryStatus.Skipped ? _author : null;
+        Add(before, run, status, endedBy ?? (namesAsker ? asked.Who : null));
     }
 
     public void RecordFailedAttempt(TaskRecord task, FinishedRun attempt)

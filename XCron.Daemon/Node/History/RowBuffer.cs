@@ -57,7 +57,7 @@ internal sealed class RowBuffer
         row.WriteNumber(HistoryRow.StatusFieldNumber, (ulong)status);
         row.WriteNumber(HistoryRow.ScheduledMsFieldNumber, (ulong)run.ScheduledMs);
         row.WriteNumber(HistoryRow.StartedMsFieldNumber, (ulong)run.StartMs);
-        row.WriteNumber(HistoryRow.EndedMsFieldNumber, (ulong)run.EndMs);
+        row.WriteNumber(HistoryRow.EndedMsFieldNumber, (ulong)run.AttemptEndMs);
         row.WriteNumber(HistoryRow.AttemptsFieldNumber, (ulong)run.Attempt);
         row.WriteNumber(HistoryRow.HttpStatusFieldNumber, (ulong)run.HttpStatus);
         row.WriteNumber(HistoryRow.NodeFieldNumber, run.NodeId);
@@ -75,7 +75,7 @@ internal sealed class RowBuffer
         rows.WriteBytes(HistoryRows.RowsFieldNumber, _row.AsSpan(0, row.Written));
         Bytes += rows.Written;
         NewestMs = Math.Max(NewestMs, run.EndMs);
-        OldestMs = Math.Min(OldestMs, HistoryQuery.TimeOf(run.ScheduledMs, run.EndMs));
+        OldestMs = Math.Min(OldestMs, HistoryQuery.TimeOf(run.ScheduledMs, run.AttemptEndMs));
     }
 
     /// <summary>Returns the rows, and begins anew.</summary>

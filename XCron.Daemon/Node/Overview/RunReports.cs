@@ -290,7 +290,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         // With in_order, dismissing a time that has had no attempt means that it is never sent.
         var isUntried = task.Ordering.DismissalStopsSending && time.Latest is null or { Attempt: 0 };
         var retry = time.Latest is { } run
-            ? $"xcron retry {RunId.Format(task.Id, run.Sequence)}"
+            ? CommandLines.Retry(RunId.Format(task.Id, run.Sequence))
             : CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task));
         return (retry, CommandLines.Dismiss(target, time.ScheduledMs, ZoneOf(task), skips: isUntried));
     }

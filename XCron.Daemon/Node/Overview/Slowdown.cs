@@ -23,7 +23,7 @@ internal readonly record struct Slowdown(long DurationMs, long UsualMs)
         [
             .. from run in recent
                where run is { Status: RunStatus.Ok, StartMs: > 0, HasOwnBody: false }
-               select Math.Max(0, run.EndMs - run.StartMs),
+               select run.TookMs,
         ];
         if (durations.Length <= MinEarlierRuns)
             return null;

@@ -151,11 +151,12 @@ internal sealed class FamilyFinder(ProblemScope scope)
     /// </summary>
     private NextStep? RetryAllOf(UndoneFamily family, TaskTime? example)
     {
-        if (example?.Next?.Action != NextActions.Retry)
+        if (example is not ({ Next.Action: NextActions.Retry } or { Caution: Cautions.InDoubt }))
             return null;
 
         // If a person must decide first, the action has its filter, but no command to paste.
-        var retry = ActionOf(OtherActions.RetryAll, "retry", Undone.Failed, family);
+        var mayBeDone = family.Traits.HasFlag(UndoneTraits.InDoubt);
+        var retry = ActionOf(OtherActions.RetryAll, "retry", Undone.Failed, family, includesUnknown: mayBeDone);
         var needsDecision = family.Traits.HasFlag(UndoneTraits.NeedsDecision);
         return retry is not null && needsDecision ? retry with { Command = null } : retry;
     }
@@ -178,12 +179,18 @@ internal sealed class FamilyFinder(ProblemScope scope)
     /// Returns an action for a whole family, or null if it would reach other tasks too. The command includes the team's
     /// prefix, because somebody with a wider key may type the command from a team's alert.
     /// </summary>
-    private NextStep? ActionOf(string action, string verb, Undone what, UndoneFamily family) =>
-        UndoneFilters.Of(what, family) is not { } filter ? null : new()
+    private NextStep? ActionOf(string action, string verb, Undone what, UndoneFamily family, bool includesUnknown = false)
+    {
+        if (UndoneFilters.Of(what, family) is not { } filter)
+            return null;
+
+        filter = filter with { IncludeUnknown = includesUnknown };
+        return new()
         {
             Action = action,
             Command = CommandLines.ForFamily(
                 verb, family.MatchSelectsSame ? filter with { Match = family.Name } : filter, scope.Team?.Text),
             Filter = filter,
         };
+    }
 }

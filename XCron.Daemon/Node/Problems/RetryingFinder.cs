@@ -1,5 +1,8 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Node.Problems;
@@ -25,7 +28,7 @@ internal static class RetryingFinder
             if (problem.Count > 0)
             {
                 var alert = new Severity(Listing.None, AlertNeed.Begin);
-                yield return Of(problem, nowMs) with { Severity = alert, ActiveCount = 0 };
+                yield return Of(problem, scope) with { Severity = alert, ActiveCount = 0 };
             }
 
             if (all.Count > 0)
@@ -35,14 +38,14 @@ internal static class RetryingFinder
                 {
                     IsProblemWhileAlerted = KeepsAlertOpen(active),
                 };
-                yield return Of(active.Count > 0 ? active : all, nowMs) with
+                yield return Of(active.Count > 0 ? active : all, scope) with
                 {
                     Severity = severity, ActiveCount = all.Count - all.Paused,
                 };
             }
 
             if (ListingOf(quiet) != Listing.None)
-                yield return Of(quiet, nowMs) with { Severity = Severity.Notice };
+                yield return Of(quiet, scope) with { Severity = Severity.Notice };
 
             UndoneFamily Join(params UndonePart[] parts) =>
                 UndoneFamily.Join(family.Where(one => parts.Contains(one.Part)));
@@ -62,7 +65,7 @@ internal static class RetryingFinder
         bool HasLasted(UndoneFamily runs, TimeSpan length) => nowMs - runs.SinceMs >= length.TotalMilliseconds;
     }
 
-    private static Finding Of(UndoneFamily family, long nowMs)
+    private static Finding Of(UndoneFamily family, ProblemScope scope)
     {
         var found = FamilyFinder.Of(TaskProblems.RunsRetrying, family);
 
@@ -75,9 +78,25 @@ internal static class RetryingFinder
             Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
             Endpoint = family.Example.Endpoint,
             UrlChanged = family.IsExampleAtFormerUrl,
-            Sparing = family.AreRetriesHeldBack(nowMs),
+            Sparing = family.AreRetriesHeldBack(scope.NowMs),
             ServiceWorks = works,
             CatchingUp = works && !family.IsProblem,
+            Actions = TryNowOf(family, scope) is { } tryNow ? [tryNow] : null,
         };
+    }
+
+    /// <summary>
+    /// For a periodic task. Nothing else may call its service, so xcron would not notice that the service is back.
+    /// After a lost contact, the service may still be working, and the attempt must not come earlier.
+    /// </summary>
+    private static NextStep? TryNowOf(UndoneFamily family, ProblemScope scope)
+    {
+        if (!family.IsPeriodic || family.Example.Last is not { } last
+            || scope.Tasks.Find(family.Example.Task) is not { } task || AttemptFailure.MayWorkUntilMs(task, last) != 0)
+            return null;
+
+        var command = CommandLines.Retry(RunId.Format(task.Id, last.Sequence));
+        var mayHasten = task.Definition.RetryForMs != 0 || scope.Tasks.Version.Has(Rule.RunsByHandOnce);
+        return mayHasten ? new() { Action = OtherActions.TryNow, Command = command } : null;
     }
 }

@@ -185,7 +185,10 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         if (opens && !acceptsRisk && Repair.IsInDoubt(Task, time, ask.KeepsIds))
             return InDoubt;
 
-        Objection?[] ofSchedule = [opens ? FindOtherRun(time, ofSameDay) : null, FindPassedDeadline(time)];
+        var late = FindPassedDeadline(time);
+        if (late is not null && ask.AcceptsLate)
+            late = late with { StopsBulk = false };
+        Objection?[] ofSchedule = [opens ? FindOtherRun(time, ofSameDay) : null, late];
         var objections = FindActionsOfPeople(time, ask).Concat(ofSchedule.OfType<Objection>()).ToList();
         var stop = objections.Find(objection => objection.Stops(ask.Asker));
         if (stop is not null)

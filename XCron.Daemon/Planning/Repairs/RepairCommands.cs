@@ -12,12 +12,13 @@ namespace XCron.Daemon.Planning.Repairs;
 /// </summary>
 internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, long nowMs, RepairAsk ask)
 {
-    /// <summary>Null if the time has succeeded, or the schedule is still to send it.</summary>
+    /// <summary>Null if the time needs nothing, or the schedule is still to send it.</summary>
     public TaskCommand? For(TimeAccount time) => Repair.ForNamed(time) switch
     {
         Repair.MakeUp => MakeUp(time),
         Repair.Retry { Run: var run } when !ask.KeepsIds => Repeat(run),
         Repair.Retry or Repair.Wait when time.Latest is { } run => Retry(run),
+        Repair.Nothing when ask.RepeatsSuccess && time.Latest?.Ended is { Status: RunStatus.Ok } run => Repeat(run),
         _ => null,
     };
 
@@ -30,7 +31,7 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
             Attempt = run.Attempt,
             NowMs = nowMs,
             UnlessSettled = ask.UnlessSettled,
-            InBulk = ask.Asker == RepairAsker.Bulk && account.IsOneTime,
+            InBulk = ask is { Asker: RepairAsker.Bulk, AcceptsLate: false } && account.IsOneTime,
         },
     };
 

@@ -32,8 +32,7 @@ internal sealed record RepairVerdict(RepairOutcome Outcome)
 }
 
 /// <summary>
-/// What a repair does to a time. <see cref="Opens"/>, <see cref="Hastens"/> and <see cref="Dismisses"/> have a command.
-/// All values after <see cref="Known"/> are refusals.
+/// What a repair does to a time. The values before <see cref="Known"/> have a command, and those after it are refusals.
 /// </summary>
 internal enum RepairOutcome
 {
@@ -45,6 +44,9 @@ internal enum RepairOutcome
 
     /// <summary>The time is dismissed, and needs no success any more.</summary>
     Dismisses,
+
+    /// <summary>For a call in bulk: the whole task is paused, resumed or deleted.</summary>
+    ChangesTask,
 
     /// <summary>Nothing changes, because the time has succeeded or has a run that the caller has not seen.</summary>
     Known,
@@ -94,6 +96,8 @@ internal sealed record RepairAsk(RepairAsker Asker)
 
     public static RepairAsk InBulk { get; } = new(RepairAsker.Bulk) { UnlessSettled = true };
 
+    public static RepairAsk Repetition { get; } = new(RepairAsker.Bulk) { KeepsIds = false, RepeatsSuccess = true };
+
     public static RepairAsk AllOfTask { get; } = InBulk with { NamesTask = true };
 
     /// <summary>Whether a person has named the task, although not its runs.</summary>
@@ -105,8 +109,14 @@ internal sealed record RepairAsk(RepairAsker Asker)
     /// </summary>
     public bool UnlessSettled { get; init; }
 
-    /// <summary>Whether a person has chosen runs by their error, and so knows that their work may be done.</summary>
+    /// <summary>Whether the person knows that the work of the runs may be done, and wants them anyway.</summary>
     public bool AcceptsInDoubt { get; init; }
+
+    /// <summary>Whether a person has chosen runs because they have expired, and so accepts that they are late.</summary>
+    public bool AcceptsLate { get; init; }
+
+    /// <summary>Whether a run that has succeeded is repeated too. That needs a new id.</summary>
+    public bool RepeatsSuccess { get; init; }
 
     /// <summary>False to repeat failed runs under new ids.</summary>
     public bool KeepsIds { get; init; } = true;

@@ -144,11 +144,7 @@ internal sealed class BatchCheck(ITaskLookup state)
             return ResultCode.Invalid;
 
         Plan(name, PlannedTask.Absent);
-        if (CountFollowers(name) > 0)
-            return ResultCode.HasFollowers;
-        if (task.FindJobAtWork(state.Version) is not null)
-            return ResultCode.JobAtWork;
-        return Backfills.FirstOf(task, state) is not null ? ResultCode.InBackfill : ResultCode.Ok;
+        return DeleteTaskHandler.Refuse(state, task, hasFollowers: CountFollowers(name) > 0, isNeeded: false);
     }
 
     /// <summary>Gives a name a definition, and checks the predecessor, queue and calendar that it refers to.</summary>

@@ -245,11 +245,11 @@ internal static class DismissHandler
     private static TaskRecord Store(StateTables tables, TaskRecord record, TaskRecord after, DismissRun command)
     {
         if (record.Ordering.DismissalStopsSending)
-            after = OrderRules.EndDismissed(after, command);
+            after = OrderRules.EndDismissed(after, command, tables.Version);
         else if (tables.Version.Has(Rule.RetriesObeyPeople))
-            after = OrderRules.SkipDismissed(RetryWindow.EndDismissed(after, command), command);
+            after = OrderRules.SkipDismissed(RetryWindow.EndDismissed(after, command, tables.Version), command);
         else if (record.RetriesForTime)
-            after = RetryWindow.EndDismissed(after, command);
+            after = RetryWindow.EndDismissed(after, command, tables.Version);
 
         // The person who has dismissed an old failure may still want to look at it, so the task expires anew.
         var isOldFailedOneTime = record.KeptUntilMs != 0;

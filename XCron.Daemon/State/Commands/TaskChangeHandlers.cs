@@ -42,9 +42,16 @@ internal static class DeleteTaskHandler
     /// </summary>
     public static int Refuse(ITaskLookup state, TaskRecord record, Order? order)
     {
-        if (!record.Followers.IsEmpty)
+        var hasFollowers = !record.Followers.IsEmpty;
+        return Refuse(state, record, hasFollowers, !hasFollowers && order?.Refuses(record, after: default) == true);
+    }
+
+    /// <summary>For a caller that deletes other tasks first, and so knows which dependents will be left.</summary>
+    public static int Refuse(ITaskLookup state, TaskRecord record, bool hasFollowers, bool isNeeded)
+    {
+        if (hasFollowers)
             return ResultCode.HasFollowers;
-        if (order is not null && order.Refuses(record, after: default))
+        if (isNeeded)
             return ResultCode.BreaksOrder;
         if (record.FindJobAtWork(state.Version) is not null)
             return ResultCode.JobAtWork;

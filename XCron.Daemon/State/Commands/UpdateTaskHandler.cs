@@ -11,8 +11,8 @@ namespace XCron.Daemon.State.Commands;
 
 /// <summary>
 /// Changes the definition of a task. If the schedule has changed, the command has <c>ReplacesDue</c> and the new due
-/// time. A new name replaces the old name, which is then free. Runs that have begun keep their bodies. Once the time of
-/// a one-time task has come, that time cannot change, because the task would run twice.
+/// time. A new name replaces the old name, which is then free. Once the time of a one-time task has come,
+/// that time cannot change, because the task would run twice.
 /// </summary>
 internal static class UpdateTaskHandler
 {
@@ -293,13 +293,17 @@ internal static class UpdateTaskHandler
     }
 
     /// <summary>
-    /// If the task gets a new body, each open run that has begun keeps the body that it has sent so far.
+    /// If a periodic task gets a new body, each open run that has begun keeps the body that it has sent so far. A
+    /// one-time task has no later run that would send the new body, so its next attempt does.
     /// </summary>
     private static OpenRuns KeepBodies(TaskRecord record, EncodedDefinition definition, ClusterVersion version)
     {
         var body = record.Definition.Body;
         if (record.Runs.IsEmpty || body.SequenceEqual(definition.Body))
             return record.Runs;
+
+        if (record.Definition.Type == TaskType.OneShot && version.Has(Rule.OneTimeRunsTakeUpdates))
+            return record.Runs.Map(static run => run with { Body = null });
 
         var oldBody = body.ToArray();
         var mayTakeNewBody = version.Has(Rule.WaitingRunsTakeUpdates);

@@ -34,9 +34,8 @@ internal static class AttemptFailure
     }
 
     /// <summary>For an attempt that the state has recorded.</summary>
-    public static FailureKind Of(TaskRecord task, FinishedRun attempt) => Of(
-        attempt.HttpStatus, wasSent: attempt.Work != Work.NotStarted, attempt.EndMs - attempt.StartMs,
-        task.Definition.TimeoutMs);
+    public static FailureKind Of(TaskRecord task, FinishedRun attempt) =>
+        Of(attempt.HttpStatus, wasSent: attempt.Work != Work.NotStarted, attempt.TookMs, task.Definition.TimeoutMs);
 
     /// <summary>
     /// Until when the service may work on a recorded attempt that has lost contact. 0 for any other attempt, and for a

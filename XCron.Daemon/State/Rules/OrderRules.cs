@@ -64,13 +64,13 @@ internal static class OrderRules
         run.Body is { } kept && task.Ordering.RetriesUntilDone(run) && !task.Definition.Body.SequenceEqual(kept);
 
     /// <summary>
-    /// Whether retryRun can bring the next attempt of an open run forward, or give it a new body. This also applies to
-    /// a task with retry.for, and to a retry that a pause holds.
+    /// Whether retryRun can bring the next attempt of an open run forward, or give it a new body. Before 0.12, it could
+    /// only with in_order or retry.for, and for a retry that a pause holds.
     /// </summary>
     public static bool CanHasten(TaskRecord task, OpenRun run, ClusterVersion version)
     {
-        var hasLongWaits =
-            version.Has(Rule.RetriesObeyPeople) && run.IsFailing && (run.IsHeld || task.Definition.RetryForMs != 0);
+        var hasLongWaits = version.Has(Rule.RetriesObeyPeople) && run.IsFailing
+            && (run.IsHeld || task.Definition.RetryForMs != 0 || version.Has(Rule.RunsByHandOnce));
         if (!task.Ordering.RetriesUntilDone(run) && !task.RetriesForTime && !hasLongWaits)
             return false;
 
@@ -133,7 +133,7 @@ internal static class OrderRules
     }
 
     /// <summary>Ends the dismissed runs and the dismissed queued time, so that nothing more is sent for them.</summary>
-    public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
+    public static TaskRecord EndDismissed(TaskRecord task, DismissRun command, ClusterVersion version)
     {
         var lastDismissedMs = Math.Max(command.ScheduledMs, command.UntilMs);
         foreach (var run in task.Runs)
@@ -142,7 +142,7 @@ internal static class OrderRules
                 continue;
 
             var result = run.LastAttempt ?? WorkRules.AsCancelled(run, command.NowMs);
-            task = RunEnding.MoveToHistory(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
+            task = RunEnding.MoveToHistory(task, WorkRules.AfterWait(run, result, command.NowMs, version));
         }
 
         task = SkipQueuedIfDismissed(task, command);

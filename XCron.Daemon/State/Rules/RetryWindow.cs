@@ -162,13 +162,13 @@ internal static class RetryWindow
         // an accepted run loses its retry time, and a run that was claimed or given back now counts as accepted.
         if (run.MayBeAtWork)
             return run.IsWithWorker ? task.WithRun(run with { RetryAtMs = 0 }) : JobRules.Accept(task, run, nowMs);
-        return RunEnding.End(task, FailureOf(run, nowMs), claim.ExpireAtMs);
+        return RunEnding.End(task, FailureOf(run, nowMs, version), claim.ExpireAtMs);
     }
 
     /// <summary>
     /// Ends the dismissed runs that wait for an attempt. An attempt in progress goes on, but is the last.
     /// </summary>
-    public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
+    public static TaskRecord EndDismissed(TaskRecord task, DismissRun command, ClusterVersion version)
     {
         var lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
         foreach (var run in task.Runs)
@@ -185,7 +185,7 @@ internal static class RetryWindow
 
         FinishedRun EndOf(OpenRun run) => run.LastAttempt is null
             ? WorkRules.AsCancelled(run, command.NowMs)
-            : FailureOf(run, command.NowMs);
+            : FailureOf(run, command.NowMs, version);
     }
 
     /// <summary>After any change: notes the failures of each run, and lets a pause hold its retries.</summary>
@@ -280,13 +280,13 @@ internal static class RetryWindow
     }
 
     /// <summary>The result of a run that gets no further attempt.</summary>
-    private static FinishedRun FailureOf(OpenRun run, long nowMs)
+    private static FinishedRun FailureOf(OpenRun run, long nowMs, ClusterVersion version)
     {
         var mayHaveBeenSent = WorkRules.OfAbandoned(run) != Work.NotStarted;
         if (mayHaveBeenSent)
             return WorkRules.LostAttemptOf(run, nowMs);
         if (run.LastAttempt is { } last)
-            return last with { Attempt = run.Attempt, EndMs = nowMs };
+            return WorkRules.AfterWait(run, last, nowMs, version);
         return run.EndedAs(RunStatus.Failed, nowMs) with { Error = NeverSent, Work = Work.NotStarted, StartMs = 0 };
     }
 }

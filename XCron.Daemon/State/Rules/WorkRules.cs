@@ -65,6 +65,14 @@ internal static class WorkRules
     public static bool WaitsOutLostNode(OpenRun run) =>
         run is { State: RunState.AwaitingRetry, Job: null } && run.LastAttempt?.Error == Lost;
 
+    /// <summary>The end of a run that gets no further attempt after this one, which has failed earlier.</summary>
+    public static FinishedRun AfterWait(OpenRun run, FinishedRun last, long nowMs, ClusterVersion version) => last with
+    {
+        Attempt = run.Attempt,
+        EndMs = nowMs,
+        WaitedMs = version.Has(Rule.StoredWaits) ? Math.Max(0, nowMs - last.AttemptEndMs) : 0,
+    };
+
     /// <summary>The end of a run that is cancelled now, with the work that its current attempt may have done.</summary>
     public static FinishedRun AsCancelled(OpenRun run, long endMs) =>
         run.EndedAs(RunStatus.Cancelled, endMs) with { Work = OfAbandoned(run) };

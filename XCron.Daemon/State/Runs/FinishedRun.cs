@@ -60,6 +60,14 @@ internal sealed record FinishedRun
 
     public long EndMs { get; init; }
 
+    /// <summary>For a run that has ended while it waited for a retry: how long it had waited. Otherwise 0.</summary>
+    public long WaitedMs { get; init; }
+
+    public long AttemptEndMs => EndMs - WaitedMs;
+
+    /// <summary>How long the last attempt took.</summary>
+    public long TookMs => Math.Max(0, AttemptEndMs - StartMs);
+
     public ulong NodeId { get; init; }
 
     /// <summary>The secrets of the tokens of a long job, because a worker can still report its success.</summary>

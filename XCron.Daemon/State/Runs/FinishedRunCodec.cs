@@ -65,6 +65,7 @@ internal static class FinishedRunCodec
             Address = fields.Text(FinishedRunMessage.AddressFieldNumber),
             Worker = fields.Text(FinishedRunMessage.WorkerFieldNumber),
             Log = fields.Text(FinishedRunMessage.LogFieldNumber),
+            WaitedMs = fields.Number(FinishedRunMessage.WaitedMsFieldNumber),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -100,6 +101,7 @@ internal static class FinishedRunCodec
         fields.Text(FinishedRunMessage.AddressFieldNumber, run.Address);
         fields.Text(FinishedRunMessage.WorkerFieldNumber, run.Worker);
         fields.Text(FinishedRunMessage.LogFieldNumber, run.Log);
+        fields.Number(FinishedRunMessage.WaitedMsFieldNumber, run.WaitedMs);
         fields.End(start);
     }
 }

@@ -64,7 +64,8 @@ internal sealed class ManualRunCheck(StateTables tables)
     public ManualRunVerdict Of(TaskAccount account, RunTask command, int pendingRuns = 0)
     {
         var task = account.Task;
-        if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.ScheduledMs > command.NowMs)
+        if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.PlannedMs < 0
+            || Math.Max(command.ScheduledMs, command.PlannedMs) > command.NowMs)
             return new Refused(ResultCode.Invalid);
         if (command is not { ScheduledMs: 0, Again: "" })
             return OfPastTime(account, command, pendingRuns);
@@ -72,6 +73,8 @@ internal sealed class ManualRunCheck(StateTables tables)
         // The command names neither a time nor a run, so it asks for a new run now.
         if (!command.Body.IsEmpty && !task.TakesOwnBodies)
             return new Refused(ResultCode.TakesNoBody);
+        if (command.PlannedMs != 0 && OfPlanned(account, command) is { } verdict)
+            return verdict;
         var timeMs = FindUnusedTime(account, command, tables.Version);
         return OfNewRun(task, timeMs, afterRun: "", command.Body, command, pendingRuns);
     }
@@ -80,6 +83,32 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <remarks>With in_order, the oldest debt may exceed the limit, because the open runs all wait for it.</remarks>
     public bool HasRoom(TaskRecord task, long timeMs, int pendingRuns) =>
         task.Runs.Count + pendingRuns < OpenRuns.MaxCount || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
+
+    /// <summary>The run that has failed and gets another attempt with the task's body, or null.</summary>
+    public static OpenRun? FindRetrying(TaskRecord task) => task.Runs.FirstOrDefault(static run =>
+        run is ({ IsFailing: true } or { IsRetrying: true }) and { HasOwnBody: false, IsConfirmedByWorker: false }
+        && !run.Marks.HasFlag(RunMarks.Dismissed));
+
+    /// <summary>
+    /// Finds the run that an earlier call with the same plan has started. That run has the planned time, or the next
+    /// earlier one if other work had taken it. Null if there is certainly no such run.
+    /// </summary>
+    private static ManualRunVerdict? OfPlanned(TaskAccount account, RunTask command)
+    {
+        var task = account.Task;
+        for (var timeMs = command.PlannedMs; account.Runs.Exists(run => run.ScheduledMs == timeMs); timeMs--)
+        {
+            if (account.Runs.Find(run => run.ScheduledMs == timeMs && HasSameBody(run)) is { } started)
+                return new Known(started);
+        }
+
+        var mayHaveForgotten = command.PlannedMs <= account.ForgottenUntilMs && task.History is { ByHand: > 0 };
+        return mayHaveForgotten ? new Refused(ResultCode.PlanForgotten) : null;
+
+        bool HasSameBody(RunAccount run) => run.HasOwnBody
+            ? !command.Body.IsEmpty && (task.OwnBodies?.Find(run.ScheduledMs)?.Body ?? command.Body) == command.Body
+            : command.Body.IsEmpty;
+    }
 
     /// <summary>
     /// A run that only the log of failures still has counts as a success if its time has succeeded since.
@@ -130,7 +159,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     private static long FindUnusedTime(TaskAccount account, RunTask command, ClusterVersion version)
     {
         var task = account.Task;
-        var timeMs = command.NowMs;
+        var timeMs = command.PlannedMs != 0 ? command.PlannedMs : command.NowMs;
         if (!version.Has(Rule.IdsOfTimes) || task.Definition.Type != TaskType.Periodic)
             return timeMs;
         while (IsNextOrQueued(task, timeMs) || account.Runs.Exists(run => run.Sequence == timeMs)
@@ -196,8 +225,8 @@ internal sealed class ManualRunCheck(StateTables tables)
     }
 
     /// <summary>
-    /// Judges whether a new run can open, and whether the owner may send it at once. Runs that only wait for a retry do
-    /// not prevent it. They wait until the new run has ended, unless runs may overlap.
+    /// Judges whether a new run can open, and whether the owner may send it at once. If a run may open beside one that
+    /// waits for a retry, that retry waits until the new run has ended, unless runs may overlap.
     /// </summary>
     private ManualRunVerdict OfNewRun(
         TaskRecord task, long timeMs, string afterRun, ByteString body, RunTask command, int pendingRuns)
@@ -224,6 +253,9 @@ internal sealed class ManualRunCheck(StateTables tables)
             if (IsDue(task, nowMs))
                 return new Refused(ResultCode.WaitsForService);
         }
+
+        if (command.Alone && FindRetrying(task) is not null)
+            return new Refused(ResultCode.RetryWaits);
 
         // Normally the owner may send the run at once. In these cases the run only opens, and the owner claims it
         // later. A long job needs that, because it gets its token from the claim.

@@ -59,10 +59,18 @@ internal static class ActionRefusals
     public static readonly Wording RunInProgress =
         new("a run of the task is in progress; wait until it has ended", "任务正在执行中，请等它结束");
 
-    public static readonly Wording StillRetrying = new(
+    public static Wording StillRetrying(object? run) => new(
         "xcron is still trying to send the run of this task (retry.for), so another run could do its work twice; "
-        + "to send the next attempt now, call retryRun",
-        "任务仍在重试中，再执行一次可能造成重复。要马上发送下一次尝试，请使用“重试”");
+        + "to send the next attempt now, call retryRun (xcron retry {0})",
+        "任务仍在重试中，再执行一次可能造成重复。要马上发送下一次尝试，请使用“立即尝试”（xcron retry {0}）",
+        run);
+
+    public static Wording RetryWaits(object? run) => new(
+        "a run of this task waits for its retry, so another run could do its work twice. To send the next attempt "
+        + "now, call retryRun (xcron retry {0}). For a second run, add \"extra\": true (--extra)",
+        "任务有一次执行正在等待重试，再执行一次可能造成重复。要马上发送下一次尝试，请使用“立即尝试”（xcron retry {0}）。"
+        + "确实要多执行一次，请加上 \"extra\": true（--extra）",
+        run);
 
     public static readonly Wording WaitsForService = new(
         "the run of this task is due, and xcron sends it as soon as its service and its queue take it; another run "
@@ -224,8 +232,10 @@ internal static class ActionRefusals
         pauses);
 
     public static readonly Wording NoFailureToRepeat = new(
-        "the task remembers no failed run that has not been repeated or dismissed",
-        "任务没有保留尚未重新执行或忽略的失败执行");
+        "the task remembers no failed run that has not been repeated or dismissed. To repeat a run that has "
+        + "succeeded, give its scheduled_time (--at). For a range, use the action repeat of changeTasks (--since)",
+        "任务没有保留尚未重新执行或忽略的失败执行。要重做已成功的执行，请给出它的 scheduled_time（--at）；"
+        + "要重做一段时间内的执行，请使用 changeTasks 的 repeat 操作（--since）");
 
     public static Wording NoRunToRepeat(object? time, bool hasSucceeded) => new(
         "the task remembers no run for {0}. {1}",
@@ -255,6 +265,8 @@ internal static class ActionRefusals
         count, error);
 
     public static readonly Wording Deleting = new("the action delete", "删除");
+
+    public static readonly Wording Repeating = new("the action repeat", "重做");
 
     public static Wording PauseEndHasPassed(object? time) => new(
         "«until» ⟦is {0}, which ⟧has passed; must be later than now⟦, such as \"+2h\"⟧",

@@ -302,6 +302,22 @@ internal static class ChangeWarnings
         "执行 {0} 已经开始，它的各次尝试都发送旧的请求体。要发送新的，请先取消这次执行，再重试。",
         run);
 
+    public static Wording OldBodyInProgress(object? run) => new(
+        "An attempt of run {0} is in progress with the old body. If it succeeds, the new body is not sent.",
+        "执行 {0} 有一次使用旧请求体的尝试正在进行。如果它成功，新的请求体就不会发送。",
+        run);
+
+    public static Wording OldBodyMayBeDone(object? run) => new(
+        "The service may have done run {0} with the old body. The next attempt has the same id, so the service may "
+        + "ignore it.",
+        "服务可能已用旧的请求体完成了执行 {0}。下一次尝试的 ID 不变，服务可能会忽略它。",
+        run);
+
+    public static readonly Wording NotRunAgain = new(
+        "The task has finished, and its time and body are as before, so it does not run again. To send it, retry it "
+        + "or give it a new time.",
+        "任务已经结束，时间和请求体都没有变，因此不会再执行。如需发送，请重试，或给它一个新的时间。");
+
     public static readonly Wording HasBegun = new(
         "The run of the task with this name has already begun, so this call adds no run. For a later run, use another "
             + "name.",

@@ -349,8 +349,8 @@ internal static class FieldRefusals
     public static Wording Characters(object? max) => new("1 to {0} characters", "1 到 {0} 个字符", max);
 
     public static readonly Wording Action = new(
-        "\"pause\", \"resume\", \"delete\", \"retry\" or \"dismiss\"",
-        "\"pause\"、\"resume\"、\"delete\"、\"retry\" 或 \"dismiss\"");
+        "\"pause\", \"resume\", \"delete\", \"retry\", \"dismiss\" or \"repeat\"",
+        "\"pause\"、\"resume\"、\"delete\"、\"retry\"、\"dismiss\" 或 \"repeat\"");
 
     public static Wording TaskIds(object? max) => new(
         "an array of at most {0} ids, or of elements from list_ids",

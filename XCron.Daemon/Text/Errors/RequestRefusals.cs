@@ -87,8 +87,19 @@ internal static class RequestRefusals
         "«list_ids» 为 true 时，dry_run 也必须为 true");
 
     public static readonly Wording UntilWithOtherAction = Wording.Marked(
-        "«until» is given, so action must be \"pause\" or \"dismiss\"",
-        "给出了 «until» 时，action 必须是 \"pause\" 或 \"dismiss\"");
+        "«until» is given, so action must be \"pause\", \"dismiss\" or \"repeat\"",
+        "给出了 «until» 时，action 必须是 \"pause\"、\"dismiss\" 或 \"repeat\"");
+
+    public static Wording OnlyForAction(object? field, object? action) =>
+        new("«{0}» is only for the action {1}", "«{0}» 只能用于 {1}", field, action);
+
+    public static readonly Wording RepeatWithoutSince = Wording.Marked(
+        "the action repeat needs «since», the first scheduled time to repeat",
+        "repeat 操作需要 «since»，即要重做的第一个计划时间");
+
+    public static readonly Wording RepeatWithoutPlan = Wording.Marked(
+        "the action repeat does work a second time, so it needs the «plan» of a dry run",
+        "repeat 操作会把工作再做一遍，因此需要带上试运行返回的 «plan»");
 
     public static readonly Wording DamagedGzip = new(
         "Content-Encoding is gzip, but the body is damaged, cut off, or not in gzip",

@@ -69,6 +69,18 @@ internal static class RunWarnings
         "The runs have new ids, so the service cannot tell what it has already done. same_id keeps them.",
         "这些执行使用新的 ID，服务无法识别已经做过的工作。same_id 可以保留原 ID。");
 
+    public static readonly Wording RepeatsAll = new(
+        "The runs get new ids, so the service does their work again, also where it was done.",
+        "这些执行会使用新的 ID，服务会把工作再做一遍，包括已经做过的。");
+
+    public static Wording SomeAreRepetitions(object? count) => new(
+        "Already repeated or started by hand before: {0} of these runs.", "其中 {0} 次执行此前已被重做或手动发起过。", count);
+
+    public static Wording SomeMayBeDone(object? runs, object? count) => new(
+        "The service may already have done {0}. A retry keeps the run id, by which the service can tell.",
+        "其中 {1} 次执行，服务可能已经做完。重试保留原来的执行 ID，服务可以据此识别。",
+        runs, count);
+
     public static readonly Wording NewId = new(
         "The service cannot recognise a run with a new id, so it may do the work twice. A retry keeps the id.",
         "服务无法识别使用新 ID 的执行，同一件事可能会做两遍。重试会保留原来的 ID。");

@@ -16,7 +16,7 @@ interface MessageParts {
 }
 
 interface ActionFilter {
-  family?: string; match?: string; state?: string; last_run?: string; task_ids?: string[];
+  family?: string; match?: string; state?: string; last_run?: string; task_ids?: string[]; include_unknown?: boolean;
 }
 
 interface NextStep {
@@ -210,7 +210,7 @@ interface ChangeTasksAnswerTasks {
 
 interface ChangeTasksAnswer {
   dry_run: boolean; changed: number; unchanged: number; refused: number; runs_now?: number;
-  pauses?: ChangeTasksAnswerPauses[]; runs?: number; left_out?: ChangeTasksAnswerLeftOut[];
+  pauses?: ChangeTasksAnswerPauses[]; runs?: number; unknown?: number; left_out?: ChangeTasksAnswerLeftOut[];
   tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[]; task_ids?: string[]; plan?: string;
   preview?: PlanPreview; warnings?: string[];
 }

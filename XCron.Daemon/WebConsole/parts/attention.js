@@ -8,7 +8,7 @@ import { drawAdvice, drawProblems } from './findings.js';
 import { changeMany, dismiss } from './on-demand.js';
 import { drawAction, drawRemedies, holdupOf } from './remedies.js';
 import { covers, drawRuns, Runs } from './run-list.js';
-import { canTryNow, isBehind, needsRepair, statusOf } from './runs.js';
+import { canTryNow, isBehind, needsRepair } from './runs.js';
 
 /** A task keeps 1,000 times, and one more row counts the older ones. */
 const MaxOutstanding = 1001;
@@ -80,8 +80,8 @@ function runsOf(task, known, owed) {
   const success = Math.max(...known.filter(run => run.status === 'ok').map(run => Number(run.scheduled_time)));
 
   /** @param {Run} run */
-  const counts = run => !run.dismissed && (statusOf(run) === 'retrying' ? canTryNow(task, run)
-    : run.run_id === failure?.run_id || run.run_id && needsRepair(run)
+  const counts = run => !run.dismissed && (canTryNow(run)
+    || run.run_id === failure?.run_id || run.run_id && needsRepair(run)
       && (watched || run.run_id === next?.run_id || failure && Number(run.scheduled_time) > success));
 
   const isForgotten = failure && !known.some(run => run.run_id === failure.run_id);

@@ -83,11 +83,13 @@ function drawButtons(found, after) {
     filter && drawAction(after, label, () => changeMany(action, { filter, found }));
 
   const retryTask = () => changeMany('retry', { filter: { task_ids: [run?.task_id] } });
+  const tryNow = () => changeMany('retry', { filter: { task_ids: [found.tasks?.[0].task_id], state: 'retrying' } });
   return (may.operate ? actions : []).map(({ action, filter }) => {
     switch (action) {
       case 'retry_all':
         return forFamily('retry', text.failures.retryAll, filter)
           || drawAction(after, text.failures.retryAll, retryTask);
+      case 'try_now': return !isOfRun && drawAction(after, text.action.tryNow, tryNow);
       case 'dismiss_all': return forFamily('dismiss', text.action.dismissAll, filter);
       case 'resume_all': return forFamily('resume', words.resumeAll, filter);
       case 'resume_queue': return !isOfRun && drawAction(after, text.action.resumeQueue, () => resumeQueue(name));

@@ -22,7 +22,7 @@ export const drawAction = (after, label, action) => h('button', {
 export function drawRemedies(task, run, after) {
   return may.operate && [
     run.cause === 'paused' ? drawAction(after, text.action.resume, () => resume(task))
-      : canTryNow(task, run) ? drawAction(after, text.action.tryNow, () => retry(task, run))
+      : canTryNow(run) ? drawAction(after, text.action.tryNow, () => retry(task, run))
       : needsRepair(run) && !(run.cause && run.missed) && drawAction(after, text.action.retry, () => retry(task, run)),
     drawAction(after, text.action.dismiss, () => dismiss(task, [run])),
   ];

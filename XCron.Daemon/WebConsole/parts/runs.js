@@ -61,12 +61,11 @@ const isRetrying = run => run.next_attempt_time
 export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed'
   : isRetrying(run) ? 'retrying' : run.status;
 
-/** Whether a person can end the wait for the next attempt. @param {Task} task @param {OwnRun} run */
-export const canTryNow = ({ in_order, retry, paused }, run) =>
-  statusOf(run) === 'retrying' && Boolean(in_order || retry.for || paused);
+/** Whether a person can end the wait for the next attempt. @param {OwnRun} run */
+export const canTryNow = run => statusOf(run) === 'retrying';
 
 /** A one-time task with retry.for, whose run waits while its service is down. @param {Task} task */
-export const sparesService = ({ type, retry }) => type !== Repeating && Boolean(retry.for);
+const sparesService = ({ type, retry }) => type !== Repeating && Boolean(retry.for);
 
 /** @param {{ repair?: string }} [time] */
 export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';

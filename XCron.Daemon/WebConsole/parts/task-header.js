@@ -10,7 +10,7 @@ import { backfill, changeMany, pauseWithNote, runNow } from './on-demand.js';
 import { drawAction, drawLink } from './remedies.js';
 import {
   drawLength, drawNextAttempt, drawSchedule, drawState, drawStatus, errorOf, holderOf, isHeld, isManual, statusOf,
-  sparesService, uniqueNameOf,
+  uniqueNameOf,
 } from './runs.js';
 
 const Repeating = 1;
@@ -73,7 +73,8 @@ function drawActions(task, view, isRetrying) {
   const all = {
     resume: task.paused && drawAction(view.after, words.resume, () => resume(task)),
     pause: !task.paused && mayRunAgain(task) && drawAction(view.after, words.pause, () => pause(task)),
-    run: may.write && !(sparesService(task) && isRetrying) && drawAction(view.after, words.run, () => runNow([task])),
+    run: may.write && (task.type === Repeating || !isRetrying)
+      && drawAction(view.after, words.run, () => runNow([task])),
     edit: may.write && drawLink(`/tasks/${task.task_id}/edit`, words.edit),
     range: may.write && timeZone && canBackfill(task) && drawAction(view.after, words.runRange,
       () => backfill(part => part.askAndBackfill(task, timeZone, view.chosen ?? task.last_run?.scheduled_time))),

@@ -316,16 +316,16 @@ internal sealed class ExportImportTests
         var log = new AppliedLog(_state);
         var session = new OwnerSession(new NodeId(1), 7);
         log.Apply(Sessions.Renew(session));
-        await _host.PostAsync("/xcron/updateTask", """{"task_id":"1006","callback":{"body":{"amount":1.50}}}""");
-        Claim(log, session, 1006, Find(1006).NextDueMs + 90_000);
-        await _host.PostAsync("/xcron/updateTask", """{"task_id":"1006","callback":{"body":{"amount":2}}}""");
+        await _host.PostAsync("/xcron/updateTask", """{"task_id":"1003","callback":{"body":{"amount":1.50}}}""");
+        Claim(log, session, 1003, Find(1003).NextDueMs + 86_400_000);
+        await _host.PostAsync("/xcron/updateTask", """{"task_id":"1003","callback":{"body":{"amount":2}}}""");
         var (otherState, other) = NewHost();
         var export = await ExportAsync(_host);
 
         var import = await other.PostAsync("/xcron/import?paused=false", export);
 
         Assert.That(CodesOf(import), Is.Empty, import.Text);
-        Assert.That(Of(otherState, 1006).Run!.Body, Is.EqualTo("""{"amount":1.50}"""u8.ToArray()));
+        Assert.That(Of(otherState, 1003).Run!.Body, Is.EqualTo("""{"amount":1.50}"""u8.ToArray()));
         Assert.That(await ExportAsync(other), Is.EqualTo(export));
     }
 

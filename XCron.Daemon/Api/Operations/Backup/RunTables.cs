@@ -60,7 +60,9 @@ internal static class RunTables
         .Marks(run => run.Marks, (run, value) => run.Marks = value)
         .Address(run => run.Address, (run, value) => run.Address = value)
         .Text("worker", ReportRules.MaxWorkerBytes, run => run.Worker, (run, value) => run.Worker = value)
-        .Text("log", ReportRules.MaxLogBytes, run => run.Log, (run, value) => run.Log = value);
+        .Text("log", ReportRules.MaxLogBytes, run => run.Log, (run, value) => run.Log = value)
+        .Seconds("waited", UnixTime.LastMs, run => run.WaitedMs, (run, value) => run.WaitedMs = value)
+            .Doc("How long the run had waited for a retry when it ended.");
 
     public static LineTable<OwnBodyMessage> OwnBody(string prefix) => new LineTable<OwnBodyMessage>(prefix)
         .Time("scheduled_time", own => own.ScheduledMs, (own, value) => own.ScheduledMs = value).Required()

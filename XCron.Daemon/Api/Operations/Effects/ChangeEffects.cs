@@ -296,21 +296,23 @@ internal sealed class ChangeEffects
         if (before.Definition.Body.SequenceEqual(after.Definition.Body))
             yield break;
 
-        // A one-time task has no later run that would send the new body.
-        var onlyRun = after is { Definition.Type: TaskType.OneShot, NextDueMs: 0 }
-            ? after.Runs.FirstOrDefault(run => run.Body is { } body && !after.Definition.Body.SequenceEqual(body))
-            : null;
-        if (onlyRun is not null && !after.RetriesForTime)
+        foreach (var run in after.Runs.Where(static run => !run.HasOwnBody).Take(MaxNamed))
         {
-            yield return ChangeWarnings.OldBodyUntilEnd(RunId.Format(before.Id, onlyRun.Sequence));
-            yield break;
-        }
-
-        var kept = onlyRun ?? after.Runs.FirstOrDefault(run => OrderRules.HasFormerBody(after, run));
-        if (kept is not null)
-        {
-            yield return ChangeWarnings.KeepsOldBody(
-                DebtCauses.Format(kept.ScheduledMs, zone), RunId.Format(before.Id, kept.Sequence));
+            var id = RunId.Format(before.Id, run.Sequence);
+            if (run.Body is { } kept && !after.Definition.Body.SequenceEqual(kept))
+            {
+                yield return OrderRules.CanHasten(after, run, _state.Tasks.Version)
+                    ? ChangeWarnings.KeepsOldBody(DebtCauses.Format(run.ScheduledMs, zone), id)
+                    : ChangeWarnings.OldBodyUntilEnd(id);
+            }
+            else if (run.Body is null && run.IsUnderWay && !run.IsUntouched)
+            {
+                yield return ChangeWarnings.OldBodyInProgress(id);
+            }
+            else if (run.Body is null && run.Work >= Work.Unknown)
+            {
+                yield return ChangeWarnings.OldBodyMayBeDone(id);
+            }
         }
     }
 

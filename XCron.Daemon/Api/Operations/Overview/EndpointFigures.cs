@@ -77,7 +77,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
             return EndpointStates.BackingOff;
 
         // If all recent retries have failed, the endpoint is not catching up, even if first attempts succeed.
-        var retries = latestFirst.FindAll(one => one.Attempt > 1 && one.EndMs > _nowMs - RateSpanMs);
+        var retries = latestFirst.FindAll(one => one.Attempt > 1 && one.AttemptEndMs > _nowMs - RateSpanMs);
         var haveAllRetriesFailed = retries.Count > 0 && retries.TrueForAll(HasFailed);
         if (areRetriesHeldBack && !haveAllRetriesFailed)
             return EndpointStates.CatchingUp;
@@ -87,9 +87,9 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     private EndpointResponse ResponseOf(
         string endpoint, IEnumerable<FinishedRun> attempts, UndoneFamily? waiting, long spanMs)
     {
-        var latestFirst = attempts.OrderByDescending(static one => one.EndMs).ToList();
-        var counted = latestFirst.FindAll(one => one.EndMs > _nowMs - spanMs);
-        long[] durationsMs = [.. counted.Select(static one => Math.Max(0, one.EndMs - one.StartMs)).Order()];
+        var latestFirst = attempts.OrderByDescending(static one => one.AttemptEndMs).ToList();
+        var counted = latestFirst.FindAll(one => one.AttemptEndMs > _nowMs - spanMs);
+        long[] durationsMs = [.. counted.Select(static one => one.TookMs).Order()];
         var rateSpanMs = Math.Min(spanMs, RateSpanMs);
 
         // If no attempt is recent enough to be counted, the error can still come from the latest attempt.
@@ -98,12 +98,12 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
         {
             Endpoint = endpoint,
             State = StateOf(latestFirst, waiting),
-            Rate = Math.Round(1000.0 * counted.Count(one => one.EndMs > _nowMs - rateSpanMs) / rateSpanMs, 3),
+            Rate = Math.Round(1000.0 * counted.Count(one => one.AttemptEndMs > _nowMs - rateSpanMs) / rateSpanMs, 3),
             Requests = counted.Count,
             Failed = counted.Count(HasFailed),
             P50 = Percentile(50),
             P99 = Percentile(99),
-            LastTime = Moment.OrNull(latestFirst.FirstOrDefault()?.EndMs ?? 0),
+            LastTime = Moment.OrNull(latestFirst.FirstOrDefault()?.AttemptEndMs ?? 0),
             Error = (lastFailure ?? (waiting is { IsExampleAtFormerUrl: false } ? waiting.Example.Last : null))?.Error,
             Waiting = waiting?.Count ?? 0,
             WaitingSince = Moment.OrNull(waiting?.SinceMs ?? 0),

@@ -88,16 +88,16 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
 
         public void Add(FinishedRun attempt)
         {
-            DurationsMs.Add(Math.Max(0, attempt.EndMs - attempt.StartMs));
+            DurationsMs.Add(attempt.TookMs);
             _isSorted = false;
             if (attempt.Status != RunStatus.Failed)
             {
-                _lastOkMs = Math.Max(_lastOkMs, attempt.EndMs);
+                _lastOkMs = Math.Max(_lastOkMs, attempt.AttemptEndMs);
                 return;
             }
 
-            _failedMs.Add(attempt.EndMs);
-            if (LastFailure is null || attempt.EndMs >= LastFailure.EndMs)
+            _failedMs.Add(attempt.AttemptEndMs);
+            if (LastFailure is null || attempt.AttemptEndMs >= LastFailure.AttemptEndMs)
                 LastFailure = attempt;
         }
 

@@ -69,6 +69,17 @@ internal sealed class Plan
 
     public bool Has(TaskId task) => !ItemsOf(task).IsEmpty;
 
+    public bool HasTime(TaskId task, long timeMs)
+    {
+        foreach (var item in ItemsOf(task))
+        {
+            if (item.TimeMs == timeMs)
+                return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Whether the dry run has counted this time, and nobody has retried or repeated it since.</summary>
     /// <param name="warnings">How many warnings the time has now. The person has not seen a further one.</param>
     public bool Has(TaskId task, TimeAccount time, int warnings = 0)
@@ -117,4 +128,11 @@ internal enum PlanAction
 
     /// <summary>A run with a new id.</summary>
     Run = 6,
+}
+
+internal static class PlanActions
+{
+    /// <summary>Whether the action changes whole tasks, and not their runs.</summary>
+    public static bool IsForTasks(this PlanAction action) =>
+        action is PlanAction.Pause or PlanAction.Resume or PlanAction.Delete;
 }

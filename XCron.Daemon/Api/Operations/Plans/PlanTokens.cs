@@ -36,7 +36,7 @@ internal static class PlanTokens
             token.IdSteps.Add(item.Task.Value - lastId);
             lastId = item.Task.Value;
             token.Fingerprints.Add(item.Fingerprint);
-            if (action is PlanAction.Pause or PlanAction.Resume or PlanAction.Delete)
+            if (action.IsForTasks())
                 continue;
 
             token.TimesMs.Add(item.TimeMs);
@@ -94,7 +94,7 @@ internal static class PlanTokens
         }
 
         var count = token.IdSteps.Count;
-        var isOfTasks = (PlanAction)token.Action is PlanAction.Pause or PlanAction.Resume or PlanAction.Delete;
+        var isOfTasks = ((PlanAction)token.Action).IsForTasks();
         int[] counts = [token.TimesMs.Count, token.Sequences.Count, token.Attempts.Count, token.Warnings.Count];
         var isComplete = token.Fingerprints.Count == count && counts.All(each => each == (isOfTasks ? 0 : count));
         return isComplete && count <= Plan.MaxItems ? token : null;

@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State.Accounts;
 
@@ -13,11 +14,11 @@ internal static class BulkRetries
     /// <summary>Whether a pause holds the run. Only a person who names the run can take it out of the pause.</summary>
     public static bool IsHeld(TimeAccount time) => time.Latest?.Open is { IsHeld: true };
 
-    public static RepairItem ItemOf(TaskAccount account, TimeAccount time) =>
+    public static BulkItem ItemOf(TaskAccount account, TimeAccount time) =>
         new(account.Task.Id, time.ScheduledMs, time.Latest);
 
     public static RepairVerdict Judge(
-        RepairGate gate, RepairAsk ask, RepairCheck check, RepairItem item, int opening) =>
+        RepairGate gate, RepairAsk ask, RepairCheck check, BulkItem item, int opening) =>
         gate.Of(check, check.Account.At(item.TimeMs), ask, opening, item.Means);
 
     private static bool CanBeRetried(TimeAccount time) =>

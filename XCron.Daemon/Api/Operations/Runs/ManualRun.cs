@@ -23,10 +23,16 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// <param name="command">As the request gives it.</param>
 internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOperation.Request request, RunTask command)
 {
+    /// <summary>How far the clock of the node that has made a plan may be ahead.</summary>
+    private const long MaxClockLeadMs = 10_000;
+
     private readonly TaskAccount _account = state.AccountOf(task);
 
     // The run to repeat, if the task knows it.
     private RunAccount? _repeated;
+
+    // Whether the request's time only stands for "now". The schedule does not have it, and no open run is later.
+    private bool _meansNow;
 
     public RunCautions Cautions => field ??= new(state, _account);
 
@@ -36,7 +42,11 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
     /// <summary>The sequence of the run that already does what the call asks for, or 0.</summary>
     public long Existing { get; private set; }
 
-    private PlanItem Item => PlanItem.Of(task, PlanAction.Run).At(TimeMs, _repeated, Cautions.Warnings.Count);
+    private PlanItem Item => PlanItem.Of(task, PlanAction.Run)
+        .At(command.PlannedMs != 0 ? command.PlannedMs : TimeMs, _repeated, Cautions.Warnings.Count);
+
+    /// <summary>Whether the new run would do the same work as a run that waits for its retry.</summary>
+    private bool IsSameWork => command.Body.IsEmpty && (_account.IsOneTime || request.IsForNow || _meansNow);
 
     /// <summary>Returns why the command must not be sent, or null.</summary>
     public ApiError? Prepare()
@@ -51,6 +61,13 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
             && !WillNeverBeDue(command.NowMs))
             command.NowMs--;
         command.OffSchedule = WillNeverBeDue(command.ScheduledMs);
+        if (state.Tasks.Version.Has(Rule.RunsByHandOnce))
+        {
+            // Each run of a task with @manual is a job of its own.
+            command.Alone = IsSameWork && !request.AllowsExtra && !task.Definition.IsManual;
+            if (request.IsForNow && SetPlannedTime() is { } outdated)
+                return outdated;
+        }
 
         var check = new RepairCheck(state.Tasks, _account, state.NowMs);
         var verdict = _repeated is not null ? check.OfRepetition(command, _repeated)
@@ -75,7 +92,10 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         draft.Confirm.AddRange(Cautions.Confirm);
         draft.Count(Item);
         var time = TimeMs == 0
-            ? new TimeAccount(command.NowMs) { HasOwnBody = !command.Body.IsEmpty }
+            ? new TimeAccount(command.PlannedMs != 0 ? command.PlannedMs : command.NowMs)
+            {
+                HasOwnBody = !command.Body.IsEmpty,
+            }
             : _account.At(TimeMs);
         draft.Show(task, time);
         draft.SayEffects(task, [time]);
@@ -98,6 +118,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         var found = times.Find(command.ScheduledMs);
         var timeMs = found <= command.NowMs ? found.Value : command.ScheduledMs;
         var isUnknown = found != timeMs && !times.IsOfSchedule(timeMs);
+        _meansNow = isUnknown && task.Runs.All(run => run.ScheduledMs < timeMs);
         command.Extra = isUnknown && SettledRules.AreKeptBy(task);
 
         // Clients send the current time, so that they can repeat the call safely. They get no warning for that.
@@ -107,6 +128,29 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         // If Monday has its run at another hour, the request is about that run.
         command.ScheduledMs = times.OfSameDay(timeMs);
         return command.ScheduledMs > command.NowMs ? state.ErrorOf(ResultCode.StillDue, request.Key) : null;
+    }
+
+    /// <summary>
+    /// A dry run gives a run for now its scheduled time, and the plan carries that time. So the log recognises a call
+    /// that is sent again with the same plan.
+    /// </summary>
+    private ApiError? SetPlannedTime()
+    {
+        if (request.Intent.IsDryRun)
+        {
+            command.PlannedMs = command.NowMs;
+            while (_account.Runs.Exists(run => run.ScheduledMs == command.PlannedMs))
+                command.PlannedMs--;
+        }
+        else if (request.Intent.Plan.ItemsOf(task.Id) is [{ Sequence: 0 } planned])
+        {
+            if (planned.TimeMs > command.NowMs + MaxClockLeadMs)
+                return Plan.Outdated;
+            command.PlannedMs = planned.TimeMs;
+            command.NowMs = Math.Max(command.NowMs, planned.TimeMs);
+        }
+
+        return null;
     }
 
     /// <summary>With repeat, a plan says which run its dry run has found. So the call is safe to send again.</summary>
@@ -144,7 +188,8 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
     private void AddCautions(RepairVerdict verdict)
     {
         Cautions.Warnings.AddRange(verdict.Warnings);
-        Cautions.AddOfSecondRun(command.ScheduledMs);
+        if (IsSameWork)
+            Cautions.AddOfSecondRun(command.ScheduledMs);
         if (_repeated is not null)
             Cautions.AddOfRepetition(_repeated, isFound: request is { RepeatsLatest: true, ScheduledMs: 0 });
         else if (command.ScheduledMs == 0)

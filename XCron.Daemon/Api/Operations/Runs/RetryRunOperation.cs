@@ -183,7 +183,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
     /// </summary>
     private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskAccount account)
     {
-        var planner = new RunPlanner(state, request.Intent)
+        var planner = new BulkPlanner(state, request.Intent)
         {
             Judge = (check, item, opening) => BulkRetries.Judge(gate, RepairAsk.AllOfTask, check, item, opening),
             WaitsForRoom = false,

@@ -6,6 +6,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -38,10 +39,10 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
             Warnings.Add(RunWarnings.RetriesNothing(Format(time.ScheduledMs), hasOwnBody, Target));
     }
 
-    /// <summary>A new run of a one-time task may do its work twice if another run is being retried.</summary>
+    /// <summary>For a run that may do the same work as one that is being retried.</summary>
     public void AddOfSecondRun(long timeMs)
     {
-        if (account.IsOneTime && _task.Runs.FindAt(timeMs) is null && _task.Runs.FindFailing() is { } retrying)
+        if (_task.Runs.FindAt(timeMs) is null && ManualRunCheck.FindRetrying(_task) is { } retrying)
             Warnings.Add(RunWarnings.SecondId(RunId.Format(_task.Id, retrying.Sequence)));
     }
 
@@ -74,7 +75,7 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
         if (isFound && !isLast)
             Ask(Confirmations.LaterRuns, RunWarnings.HasLaterRuns(Format(run.ScheduledMs)));
         if (!run.HasOwnBody)
-            AddOfFollowers(run.ScheduledMs);
+            Warnings.AddRange(OfFollowers(run.ScheduledMs, run.ScheduledMs));
     }
 
     /// <summary>A run for now is owed to no due time, so even a task in order gives up on it.</summary>
@@ -94,16 +95,16 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
     }
 
     /// <summary>A follower of successes runs once for each time, so a repetition does not start it again.</summary>
-    private void AddOfFollowers(long timeMs)
+    public Wording[] OfFollowers(long firstMs, long lastMs)
     {
         var done = _task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
-            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new RecordAccount(one).Remembers(timeMs))
+            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new RecordAccount(one).Remembers(lastMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
         if (done.Count == 0)
-            return;
+            return [];
 
-        var command = CommandLines.RepeatDays(Target, timeMs, timeMs, Zone);
-        Warnings.Add(RunWarnings.FollowersKeepResults(string.Join(", ", done), command));
+        var command = CommandLines.RepeatDays(Target, firstMs, lastMs, Zone);
+        return [RunWarnings.FollowersKeepResults(string.Join(", ", done), command)];
     }
 
     private void Ask(string confirmation, Wording why)

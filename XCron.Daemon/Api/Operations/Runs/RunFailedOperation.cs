@@ -53,7 +53,7 @@ internal sealed class RunFailedOperation(
             AcceptsInDoubt = request.Error is not null,
         };
         var gate = new RepairGate(state, budget, caller.Role);
-        var planner = new RunPlanner(state, request.Intent)
+        var planner = new BulkPlanner(state, request.Intent, caller.Audit)
         {
             Judge = (check, item, opening) => Judge(gate, ask, check, item, opening),
         };
@@ -66,7 +66,7 @@ internal sealed class RunFailedOperation(
         using var progress = calls.Begin(caller);
         var items = RunsByTask(request, progress, () => isComplete = false)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))
-            .Select(static run => new RepairItem(run.Task, run.ScheduledMs, new RunAccount(null, run.Ended)));
+            .Select(static run => new BulkItem(run.Task, run.ScheduledMs, new RunAccount(null, run.Ended)));
         if (await planner.RunAsync(items, caller.Aborted) is { } error)
             return error;
 
@@ -138,7 +138,7 @@ internal sealed class RunFailedOperation(
 
     /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>
     /// <param name="opening">How many runs of the task the planner is opening just now.</param>
-    private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, RepairItem item, int opening)
+    private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, BulkItem item, int opening)
     {
         if (check.Account.OfRun(item.Seen!.Sequence) is not { } time)
             return Refusal(ResultCode.UnknownRun);

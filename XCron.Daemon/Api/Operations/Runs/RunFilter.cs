@@ -11,28 +11,33 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>The request of runFailed, which selects the failed runs to repeat. A null field matches any run.</summary>
+/// <summary>The request of runFailed, which selects the failed runs to repeat.</summary>
 internal sealed class RunFilter
 {
     public const string SameId = "same_id";
 
     public static readonly Field RunIdsField =
-        new("run_ids", FieldType.Array, FieldRefusals.RunIds(ApiLimits.MaxTaskIds)) { ValueType = FieldType.Text };
+        new("run_ids", FieldType.Array, FieldRefusals.RunIds(ApiLimits.MaxTaskIds))
+        {
+            ValueType = FieldType.Text,
+            RefusesNull = true,
+        };
 
     private static readonly ObjectReader<RunFilter> Reader = new ObjectReader<RunFilter>()
         .Add(
-            Field.OfTime("since", "Only runs with this scheduled_time or a later one."),
+            Filter(Field.OfTime("since", "Only runs with this scheduled_time or a later one.")),
             static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.SinceMs))
         .Add(
-            Field.OfTime("until", "Only runs with an earlier scheduled_time."),
+            Filter(Field.OfTime("until", "Only runs with an earlier scheduled_time.")),
             static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.UntilMs))
         .Add(
-            Field.OfTime("ended_since", "Only runs that failed at this time or later."),
+            Filter(Field.OfTime("ended_since", "Only runs that failed at this time or later.")),
             static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.EndedSinceMs))
         .CheckedText(
             new("url_prefix", FieldType.Text, FieldRefusals.UrlPrefix)
             {
                 Doc = "Only runs that called a URL with this beginning.",
+                RefusesNull = true,
             },
             static (filter, text) => (filter.UrlPrefix = text).Length > 0)
         .Name(
@@ -40,10 +45,11 @@ internal sealed class RunFilter
             {
                 Doc = "Only runs of tasks in this queue.",
                 TakesNumber = true,
+                RefusesNull = true,
             },
             static (filter, name) => filter.Queue = name)
         .CheckedText(
-            new("error", FieldType.Text, FieldRefusals.ListedError),
+            Filter(new("error", FieldType.Text, FieldRefusals.ListedError)),
             static (filter, text) => (filter.Error = text).Length > 0)
         .Add(
             RunIdsField with { Doc = "Only these runs, even if they were dismissed." },
@@ -53,10 +59,12 @@ internal sealed class RunFilter
             {
                 Doc = "Only runs of the tasks that are now in this set of apply.",
                 TakesNumber = true,
+                RefusesNull = true,
             },
             static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name))
-        .CheckedText(KindFilter.FamilyField, static (filter, text) => Family.IsValid(filter.InFamily = text))
-        .CheckedText(KindFilter.MatchField, static (filter, text) => Family.IsValid(filter.Match = text))
+        .CheckedText(
+            Filter(KindFilter.FamilyField), static (filter, text) => Family.IsValid(filter.InFamily = text))
+        .CheckedText(Filter(KindFilter.MatchField), static (filter, text) => Family.IsValid(filter.Match = text))
         .Flag(
             SameId,
             "Retries each run with its own run id, as retryRun does. This is no filter.",
@@ -122,6 +130,9 @@ internal sealed class RunFilter
 
     public bool MatchesSet(EncodedDefinition definition) =>
         Set is null || definition.Set.SequenceEqual(Set);
+
+    /// <summary>A filter that is null would select more than the caller has meant, so it is refused.</summary>
+    public static Field Filter(Field field) => field with { RefusesNull = true };
 
     public static bool ReadRunIds(
         ref StrictJson json, FieldTable table, int field, out HashSet<(TaskId Task, long Sequence)>? runs)

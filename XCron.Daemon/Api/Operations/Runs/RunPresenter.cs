@@ -56,7 +56,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
         RunId = run.Sequence == 0 ? null : RunId.Format(task, run.Sequence),
         ScheduledTime = new Moment(run.ScheduledMs),
         StartTime = Moment.OrNull(run.StartMs),
-        EndTime = Moment.OrNull(run.EndMs),
+        EndTime = Moment.OrNull(run.AttemptEndMs),
         Attempt = run.Attempt,
         Status = StatusName(run.Status),
         Work = run switch

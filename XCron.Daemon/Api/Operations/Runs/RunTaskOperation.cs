@@ -45,7 +45,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             "repeat", "Instead of again: repeats the run of scheduled_time, or else the latest unresolved failure.",
             static (request, value) => request.RepeatsLatest = value)
         .Flag(
-            "extra", "For a one-time task that has yet to run: starts a run now, although it also runs at its time.",
+            "extra",
+            "Starts a run now, although a one-time task has yet to run at its time, or a run waits for its retry.",
             static (request, value) => request.AllowsExtra = value)
         .Add(
             new("body", FieldType.ObjectOrArray, FieldRefusals.OwnBody(OwnBodies.MaxBodyBytes))

@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -17,8 +18,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Pauses, resumes or deletes the matching tasks for changeTasks, and counts the results. It writes one small log entry
-/// after another, so claims and results pass between them. It is not atomic, but can be repeated. Use it once.
+/// Pauses, resumes or deletes the matching tasks for changeTasks. It finds and judges them for the
+/// <see cref="BulkPlanner"/>. Use it once.
 /// </summary>
 /// <remarks>
 /// The dependents of a task are its followers and the tasks that need it. A task can be deleted only after all its
@@ -26,14 +27,6 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </remarks>
 internal sealed class BulkChange(StateAccess state, ApiSettings settings, MemoryBudget budget, BulkRequest request)
 {
-    /// <summary>The most commands in one log entry.</summary>
-    private const int MaxSteps = 500;
-
-    // The commands for the next log entry.
-    private readonly List<BulkStep> _steps = [];
-    private readonly List<MatchedTask> _changedTasks = [];
-    private readonly List<MatchedTask> _refusedTasks = [];
-
     // The tasks that wait for the second pass of a delete, and the tasks that this call deletes and that can be
     // dependents. Only a follower or a task with in_order can be one.
     private readonly HashSet<TaskId> _postponed = [];
@@ -43,16 +36,13 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private readonly Dictionary<TaskId, (TaskRecord Paused, TaskResume Resume)> _resumes = [];
     private readonly Dictionary<TaskId, long> _debtsToEnd = [];
 
-    private readonly WarningList _warnings = new();
     private readonly EndedPauses _pauses = new(state, request.Intent);
-    private readonly PlanDraft? _draft = request.Intent.NewDraft(state);
-    private AuditNotes? _audit;
+    private BulkTally _tally = null!;
     private long _endedDebts;
     private long _runsNow;
-    private long _changed;
-    private long _unchanged;
-    private long _refused;
-    private long _notPlanned;
+
+    // The named tasks that were gone when the call began.
+    private long _gone;
 
     private PlanAction Action => request.Intent.Action;
 
@@ -63,36 +53,45 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     /// <param name="audit">Gets the action and the tasks that change, or null.</param>
     public async Task<BulkOutcome> RunAsync(AuditNotes? audit)
     {
-        _audit = IsDryRun ? null : audit;
-        var error = RefuseDifferentPauses() ?? await ChangeAsync(FirstPass()) ?? await ChangeAsync(SecondPass());
-        if (Action == PlanAction.Delete && !IsDryRun && (error is null || _changed > 0))
+        var planner = new BulkPlanner(state, request.Intent, audit)
+        {
+            Judge = (check, item, _) => Judge(check.Account.Task, isFirstLook: item.Found is not null),
+            Planned = NoteDeletedDependent,
+            RefuseWrite = count => UntilMs == 0 ? null : budget.RefuseGrowth(count * TaskGrowth.PauseEnd),
+        };
+        _tally = planner.Tally;
+        _tally.Describe = CountEffects;
+        var error = RefuseDifferentPauses()
+            ?? await planner.RunAsync(FirstPass().Select(BulkItem.Of), CancellationToken.None)
+            ?? await planner.RunAsync(SecondPass().Select(BulkItem.Of), CancellationToken.None);
+        if (Action == PlanAction.Delete && !IsDryRun && (error is null || _tally.ChangedCount > 0))
             await state.AwaitRecalls(CancellationToken.None);
 
         if (_pauses.AreDifferent)
-            _warnings.Add([ChangeWarnings.DifferentPauses(_pauses.Describe())]);
+            _tally.Warnings.Add([ChangeWarnings.DifferentPauses(_pauses.Describe())]);
         if (_pauses.NeedChoice)
-            _draft?.Confirm.Add(Confirmations.DifferentPauses);
-        if (error is not null && !IsDryRun && _changed > 0)
-            error = error.AfterEarlierWrites() with { Text = ActionRefusals.SomeChanged(_changed, error.Text) };
-        return new(ToResponse(), error, _draft);
+            planner.Draft?.Confirm.Add(Confirmations.DifferentPauses);
+        return new(ToResponse(), error, planner.Draft);
     }
 
     private ChangeTasksResponse ToResponse()
     {
-        Wording[] warnings =
-            _endedDebts == 0 ? _warnings.ToArray() : [DebtWarnings.OfEnded(_endedDebts, ChangeWarnings.TheseTasks)];
+        var notPlanned = _tally.CountOf(RepairOutcome.NotPlanned);
+        Wording[] warnings = _endedDebts == 0
+            ? _tally.Warnings.ToArray()
+            : [DebtWarnings.OfEnded(_endedDebts, ChangeWarnings.TheseTasks)];
         return new()
         {
             DryRun = IsDryRun,
-            Changed = _changed,
-            Unchanged = _unchanged,
-            Refused = _refused,
+            Changed = _tally.ChangedCount,
+            Unchanged = _gone + _tally.CountOf(RepairOutcome.Known) + _tally.GoneCount,
+            Refused = _tally.RefusedCount,
             RunsNow = _runsNow,
             Pauses = _pauses.ToList(),
-            LeftOut = _notPlanned == 0 ? null : [new() { Reason = LeftOutRuns.NotShown, Count = _notPlanned }],
-            Tasks = _changedTasks,
-            Errors = _refusedTasks,
-            Warnings = _notPlanned == 0 ? warnings : [LeftOutWarnings.OfUncountedTasks(_notPlanned), .. warnings],
+            LeftOut = notPlanned == 0 ? null : _tally.LeftOut,
+            Tasks = _tally.Changed,
+            Errors = _tally.Refused,
+            Warnings = notPlanned == 0 ? warnings : [LeftOutWarnings.OfUncountedTasks(notPlanned), .. warnings],
         };
     }
 
@@ -119,10 +118,11 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     private IEnumerable<TaskRecord> FirstPass()
     {
-        _unchanged += request.CountGone(state.Tasks);
+        _gone = request.CountGone(state.Tasks);
         using var scan = request.Scan(state.Tasks);
         while (NextMatch(scan) is { } task)
         {
+            request.Progress?.AddTask();
             if (Action == PlanAction.Delete && DependentsOf(task).Any())
                 _postponed.Add(task.Id);
             else
@@ -173,137 +173,72 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         ? task.Followers.Concat(state.Tasks.Needs.Of(task.Definition.Name))
         : task.Followers;
 
-    private async Task<ApiError?> ChangeAsync(IEnumerable<TaskRecord> tasks)
+    /// <param name="isFirstLook">False if the log has refused the command, so that the state has the reason.</param>
+    private RepairVerdict Judge(TaskRecord task, bool isFirstLook) => Action switch
     {
-        foreach (var task in tasks)
-        {
-            request.Progress?.AddTask();
-            Add(task);
-            if (_steps.Count == MaxSteps && await WriteAsync() is { } error)
-                return error;
-        }
+        PlanAction.Pause => JudgePause(task),
+        PlanAction.Resume => JudgeResume(task),
 
-        return await WriteAsync();
-    }
-
-    private void Add(TaskRecord task)
-    {
         // A dependent that this call deletes too does not count, because it is deleted before the task.
-        var code = Predict(task, hasDependents: !LosesAllDependents(task));
-        if (code == ResultCode.Ok && !request.Plan.Allows(task.Id))
-        {
-            _notPlanned++;
-            return;
-        }
+        _ => JudgeDelete(task, hasDependents: isFirstLook ? !LosesAllDependents(task) : DependentsOf(task).Any()),
+    };
 
-        if (code == ResultCode.Ok && Action == PlanAction.Delete && (task.IsFollower || task.IsInOrder))
-            _deletedDependents.Add(task.Id);
-        if (code == ResultCode.Ok)
-            _draft?.Count(task);
-
+    private RepairVerdict JudgePause(TaskRecord task)
+    {
         // A pause with until gives no end to a task that is already paused without one.
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task, state.Tasks.Version))
-            _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
-        else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } debtWarnings)
-            _warnings.Add(DebtWarnings.NameOf(task), debtWarnings);
-        if (code == ResultCode.Ok && Action == PlanAction.Resume)
-            _resumes[task.Id] = (task, TaskResume.Make(task, state, settings));
-        if (Action == PlanAction.Delete && task.IsWatched)
+            _tally.Warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
+        if ((task.IsPausedWithoutEnd || !task.CanPause(state.Tasks.Version))
+            && !PauseHandler.StopsBackfill(task, state.Tasks))
+            return new(RepairOutcome.Known);
+
+        return Change(new() { Pause = new() { TaskId = task.Id.Value, UntilMs = UntilMs } }) with
+        {
+            Warnings = PauseUntil.WarningsOf(task, UntilMs, state) ?? [],
+        };
+    }
+
+    private RepairVerdict JudgeResume(TaskRecord task)
+    {
+        if (task.Phase != TaskPhase.Paused)
+            return new(RepairOutcome.Known);
+
+        var resume = TaskResume.Make(task, state, settings);
+        _resumes[task.Id] = (task, resume);
+        return Change(new() { Resume = resume.Command });
+    }
+
+    private RepairVerdict JudgeDelete(TaskRecord task, bool hasDependents)
+    {
+        var hasFollowers = hasDependents && !task.Followers.IsEmpty;
+        var code = DeleteTaskHandler.Refuse(state.Tasks, task, hasFollowers, isNeeded: hasDependents);
+        if (code != ResultCode.Ok)
+            return new(RepairOutcome.Refused) { Error = state.ErrorOf(code, new TaskKey(task.Id, null)) };
+
+        if (task.IsWatched)
             _debtsToEnd[task.Id] = new RecordAccount(task).DebtCount;
-
-        var name = task.Definition.Name;
-        if (code != ResultCode.Ok || IsDryRun)
-        {
-            Count(task.Id, name, code);
-            return;
-        }
-
-        // With a plan, the log checks that the task is still unedited, but it finds the task for that check only by
-        // name. The step for a task without a name is not checked, and BulkWriter writes it before the checked ones.
-        // That is safe, because no task can follow or need a task without a name.
-        var isChecked = request.Plan.Has(task.Id) && name.Length > 0;
-        _steps.Add(new(task.Id, name, CommandFor(task), isChecked ? Expectations.OfTask(name, task) : null));
+        return Change(new() { Delete = new() { TaskId = task.Id.Value } });
     }
 
-    /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
-    private int Predict(TaskRecord task, bool hasDependents) => Action switch
-    {
-        PlanAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause(state.Tasks.Version))
-            && !PauseHandler.StopsBackfill(task, state.Tasks) => ResultCode.Unchanged,
-        PlanAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
-        _ when request.Plan.IsEdited(task) => ResultCode.Changed,
-        PlanAction.Delete when hasDependents =>
-            task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
-        PlanAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
-        PlanAction.Delete when Backfills.FirstOf(task, state.Tasks) is not null => ResultCode.InBackfill,
-        _ => ResultCode.Ok,
-    };
+    private static RepairVerdict Change(TaskCommand command) => new(RepairOutcome.ChangesTask) { Command = command };
 
-    private TaskCommand CommandFor(TaskRecord task) => Action switch
+    private void NoteDeletedDependent(BulkItem item)
     {
-        PlanAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value, UntilMs = UntilMs } },
-        PlanAction.Resume => new() { Resume = _resumes[task.Id].Resume.Command },
-        _ => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
-    };
-
-    private async Task<ApiError?> WriteAsync()
-    {
-        if (UntilMs != 0 && _steps.Count > 0 && budget.RefuseGrowth(_steps.Count * TaskGrowth.PauseEnd) is { } noMemory)
-            return noMemory;
-        var writer = new BulkWriter(state.Replica, (step, code) =>
-            Count(step.Id, step.Name, code == ResultCode.Changed ? Explain(step.Id) : code));
-        var error = await writer.WriteAsync(_steps);
-        _steps.Clear();
-        return error;
+        if (Action == PlanAction.Delete && item.Found is { IsFollower: true } or { IsInOrder: true })
+            _deletedDependents.Add(item.Task);
     }
 
-    /// <summary>
-    /// Finds the real reason for a step with the code Changed. Checked steps are written in an atomic batch, and
-    /// <see cref="BulkWriter"/> reports Changed for each of them that the log refuses, whatever the reason was.
-    /// </summary>
-    private int Explain(TaskId id)
+    private MatchedTask CountEffects(BulkItem item, MatchedTask shown)
     {
-        if (state.Tasks.Find(id) is not { } task)
-            return ResultCode.UnknownTask;
-        var code = Predict(task, hasDependents: DependentsOf(task).Any());
-        return code == ResultCode.Ok ? ResultCode.Changed : code;
-    }
+        _debtsToEnd.Remove(item.Task, out var debts);
+        _endedDebts += debts;
+        if (!_resumes.Remove(item.Task, out var resumed))
+            return shown;
 
-    private void Count(TaskId id, string name, int code)
-    {
-        _resumes.Remove(id, out var resumed);
-        var resume = resumed.Resume;
-        _debtsToEnd.Remove(id, out var debts);
-        if (code == ResultCode.Ok)
-        {
-            _audit?.AddTask(id, name);
-            _endedDebts += debts;
-            if (resumed.Paused is { } paused)
-                _pauses.Add(paused);
-            _warnings.Add(resume?.Warnings ?? []);
-            var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
-            if (runsNow is not null)
-                _runsNow++;
-            _changed++;
-            if (_changed <= ApiLimits.MaxShownTasks)
-                _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
-        }
-        else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
-            or ResultCode.InBackfill or ResultCode.Changed)
-        {
-            _refused++;
-            if (_refused > ApiLimits.MaxShownTasks)
-                return;
-            var isEdited =
-                code == ResultCode.Changed && state.Tasks.Find(id) is { } task && request.Plan.IsEdited(task);
-            var why = isEdited ? Plan.Edited : state.ErrorOf(code, new TaskKey(id, null))!;
-            _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Text });
-        }
-        else
-        {
-            _unchanged++;
-        }
-
-        MatchedTask Shown() => new() { TaskId = id.ToString(), Name = ResponseValue.OrNull(name) };
+        var (paused, resume) = resumed;
+        _pauses.Add(paused);
+        _tally.Warnings.Add(resume.Warnings ?? []);
+        _runsNow += resume.RunsNowMs == 0 ? 0 : 1;
+        return shown with { Missed = resume.Missed, RunsNow = Moment.OrNull(resume.RunsNowMs) };
     }
 }

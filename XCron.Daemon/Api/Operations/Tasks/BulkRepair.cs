@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
 /// Retries or dismisses the runs of the matching tasks for changeTasks. It finds their times for the
-/// <see cref="RunPlanner"/>, and counts those that it does not hand on. Use it once.
+/// <see cref="BulkPlanner"/>, and counts those that it does not hand on. Use it once.
 /// </summary>
 internal sealed class BulkRepair(StateAccess state, ApiSettings settings, RepairGate gate, BulkRequest request)
 {
@@ -24,7 +24,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     /// </summary>
     private readonly long _untilMs = Math.Min(request.UntilMs, state.NowMs);
 
-    private RunTally _tally = null!;
+    private BulkTally _tally = null!;
 
     // The tasks that match, and the named ones that are gone. All that are not changed or refused are "unchanged".
     private long _matched;
@@ -39,10 +39,13 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private bool AsksForExpired => request.Filter.State == TaskWords.Expired;
 
+    private RepairAsk Ask =>
+        field ??= RepairAsk.InBulk with { AcceptsInDoubt = request.IncludesUnknown, AcceptsLate = AsksForExpired };
+
     /// <param name="audit">Gets the tasks that change, or null.</param>
     public async Task<BulkOutcome> RunAsync(AuditNotes? audit)
     {
-        var planner = new RunPlanner(state, request.Intent, audit) { Judge = Judge };
+        var planner = new BulkPlanner(state, request.Intent, audit) { Judge = Judge };
         _tally = planner.Tally;
         _matched = request.CountGone(state.Tasks);
         var error = await planner.RunAsync(Matches().SelectMany(ItemsOf), CancellationToken.None);
@@ -52,19 +55,12 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         if (_dismissedLate > 0 && inTime > 0)
             _tally.Warnings.Add([RunWarnings.DismissesTimely(InWords.Count(inTime, "run", "runs"), inTime)]);
 
-        var response = new ChangeTasksResponse
-        {
-            DryRun = request.Intent.IsDryRun,
-            Changed = _tally.ChangedCount,
-            Unchanged = Math.Max(0, _matched - _tally.ChangedCount - _tally.RefusedCount),
-            Refused = _tally.RefusedCount,
-            Runs = _tally.Runs,
-            LeftOut = _tally.LeftOut,
-            Tasks = _tally.Changed,
-            Errors = _tally.Refused,
-            Warnings = _tally.WarningsWith(_tally.LeftOut),
-        };
-        return new(response, error, planner.Draft);
+        var unknown = Retries ? _tally.UnknownRuns : 0;
+        if (unknown > 0)
+            _tally.Warnings.Add([RunWarnings.SomeMayBeDone(InWords.Count(unknown, "run", "runs"), unknown)]);
+        if (unknown > 0 && request.IncludesUnknown)
+            planner.Draft?.Confirm.Add(Confirmations.Unknown);
+        return new(_tally.ResponseOf(request.Intent, _matched) with { Unknown = unknown }, error, planner.Draft);
     }
 
     private static bool NeedsRepair(TaskAccount account) =>
@@ -126,7 +122,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return false;
     }
 
-    private IEnumerable<RepairItem> ItemsOf(TaskRecord task)
+    private IEnumerable<BulkItem> ItemsOf(TaskRecord task)
     {
         var account = state.AccountOf(task);
         if (Retries)
@@ -152,6 +148,16 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         var task = account.Task;
         if (account.IsOneTime && task.LastRun is { IsDismissed: true } && task.Runs.IsEmpty)
             _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
+
+        // A run that has expired would come late, so only a request for that state reaches it.
+        if (account.IsOneTime && task is { Phase: TaskPhase.Expired, LastRun.IsDismissed: false }
+            && request.Runs is null)
+        {
+            if (AsksForExpired)
+                return [.. account.Unsettled.Take(1)];
+            _tally.LeaveOut(LeftOutRuns.Expired, 1);
+            return [];
+        }
 
         // The call reaches either all times of the task that can be retried, or only those that are retrying or were
         // counted by its dry run.
@@ -207,12 +213,12 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     }
 
     /// <param name="opening">How many runs of the task the planner is opening just now.</param>
-    private RepairVerdict Judge(RepairCheck check, RepairItem item, int opening) => Retries
-        ? BulkRetries.Judge(gate, RepairAsk.InBulk, check, item, opening)
+    private RepairVerdict Judge(RepairCheck check, BulkItem item, int opening) => Retries
+        ? BulkRetries.Judge(gate, Ask, check, item, opening)
         : JudgeDismissal(check.Account, item);
 
     /// <summary>The item of a periodic task stands for all its times up to until, unless run_ids names each.</summary>
-    private RepairVerdict JudgeDismissal(TaskAccount account, RepairItem item)
+    private RepairVerdict JudgeDismissal(TaskAccount account, BulkItem item)
     {
         // One time is dismissed only if its run is still the one that the call has found. If somebody has retried or
         // dismissed it since, there is nothing to do.

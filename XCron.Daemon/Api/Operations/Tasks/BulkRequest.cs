@@ -22,7 +22,13 @@ internal sealed record BulkRequest(Intent Intent, TaskFilter Filter)
     /// <summary>Whether a repair skips the one-time tasks that never failed, and does not count them.</summary>
     public bool SkipsHealthy { get; init; }
 
-    /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
+    /// <summary>Whether a retry also sends runs that must not be sent twice, and that may be done.</summary>
+    public bool IncludesUnknown { get; init; }
+
+    /// <summary>The first time to repeat, or 0.</summary>
+    public long SinceMs { get; init; }
+
+    /// <summary>When the pauses end, or the last time to dismiss or repeat. 0 for none.</summary>
     public long UntilMs { get; init; }
 
     public CallProgress? Progress { get; init; }

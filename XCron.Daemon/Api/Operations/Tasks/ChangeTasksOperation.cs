@@ -12,7 +12,8 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
 /// POST /xcron/changeTasks: changes or repairs all tasks that match a filter. It reads the request, and hands it to
-/// <see cref="BulkChange"/> (pause, resume, delete) or <see cref="BulkRepair"/> (retry, dismiss).
+/// <see cref="BulkChange"/> (pause, resume, delete), <see cref="BulkRepair"/> (retry, dismiss) or
+/// <see cref="BulkRepetition"/> (repeat).
 /// </summary>
 internal sealed class ChangeTasksOperation(
     StateAccess state, ApiSettings settings, MemoryBudget budget, LongCalls calls)
@@ -20,9 +21,10 @@ internal sealed class ChangeTasksOperation(
 {
     private const int MaxTags = 16;
 
-    private static readonly string[] Actions = ["pause", "resume", "delete", "retry", "dismiss"];
+    /// <summary>In the order of <see cref="PlanAction"/>, which begins at 1.</summary>
+    private static readonly string[] Actions = ["pause", "resume", "delete", "retry", "dismiss", "repeat"];
 
-    private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
+    private static readonly ObjectReader<Body> Reader = TaskFilter.Fields.Select(RunFilter.Filter)
         .Aggregate(new ObjectReader<Body>(), static (reader, field) => field.IsRepeated
             ? reader.Add(AsArray(field), ReadTags)
             : reader.Add(field, ReadFilter))
@@ -38,6 +40,7 @@ internal sealed class ChangeTasksOperation(
             new("task_ids", FieldType.Array, FieldRefusals.TaskIds(ApiLimits.MaxTaskIds))
             {
                 ValueType = FieldType.Text,
+                RefusesNull = true,
                 Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
             },
             ReadTaskIds)
@@ -53,12 +56,20 @@ internal sealed class ChangeTasksOperation(
             "Makes a retry or a dismissal faster. It skips one-time tasks that never failed, and does not count them.",
             static (body, value) => body.SkipsHealthy = value)
         .Flag(
+            "include_unknown",
+            "For a retry: also sends the runs of tasks with max_attempts 1 that the service may have done.",
+            static (body, value) => body.IncludesUnknown = value)
+        .Flag(
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
             static (body, value) => body.ListsIds = value)
         .Add(
+            Field.OfTime("since", "For repeat, which needs it: the first scheduled time."),
+            static (ref json, table, field, body) => json.Time(table, field, body.NowMs, out body.SinceMs))
+        .Add(
             PauseUntil.Field with
             {
-                Doc = $"{PauseUntil.Field.Doc} For a dismissal: the last scheduled time, which periodic tasks need.",
+                Doc = $"{PauseUntil.Field.Doc} For dismiss and repeat: the last scheduled time. A dismissal of "
+                    + "periodic tasks needs it.",
             },
             static (ref json, table, field, body) => json.Time(table, field, body.NowMs, out body.UntilMs)
                 && (body.UntilMs != 0 || json.Refuse(table, field)));
@@ -93,6 +104,8 @@ internal sealed class ChangeTasksOperation(
             ListsIds = read.ListsIds,
             EndsAllPauses = read.EndsAllPauses,
             SkipsHealthy = read.SkipsHealthy,
+            IncludesUnknown = read.IncludesUnknown,
+            SinceMs = read.SinceMs,
             UntilMs = read.UntilMs,
         };
         return error;
@@ -100,13 +113,14 @@ internal sealed class ChangeTasksOperation(
 
     public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkRequest request, ICaller caller)
     {
-        if (request.Intent.Action == PlanAction.Delete
-            && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
+        var action = request.Intent.Action;
+        var what = action == PlanAction.Delete ? ActionRefusals.Deleting : ActionRefusals.Repeating;
+        if (action is PlanAction.Delete or PlanAction.Run && caller.Role.Lacks(ApiRole.Write, what) is { } refusal)
             return refusal;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.NoMajority;
 
-        caller.Audit?.Purpose = $"action {request.Intent.Action.ToString().ToLowerInvariant()}";
+        caller.Audit?.Purpose = $"action {Actions[(int)action - 1]}";
 
         // A family such as order/*/cancel can select fewer tasks than the same pattern would, which gets a warning.
         var family = request.Only is null ? request.Filter.InFamily : null;
@@ -123,9 +137,14 @@ internal sealed class ChangeTasksOperation(
 
     private async Task<ApiResult<ChangeTasksResponse>> ChangeAsync(BulkRequest request, ICaller caller)
     {
-        var (response, error, draft) = request.Intent.Action is PlanAction.Retry or PlanAction.Dismiss
-            ? await new BulkRepair(state, settings, new(state, budget, caller.Role), request).RunAsync(caller.Audit)
-            : await new BulkChange(state, settings, budget, request).RunAsync(caller.Audit);
+        var gate = new RepairGate(state, budget, caller.Role);
+        var (response, error, draft) = request.Intent.Action switch
+        {
+            PlanAction.Retry or PlanAction.Dismiss =>
+                await new BulkRepair(state, settings, gate, request).RunAsync(caller.Audit),
+            PlanAction.Run => await new BulkRepetition(state, gate, request).RunAsync(caller.Audit),
+            _ => await new BulkChange(state, settings, budget, request).RunAsync(caller.Audit),
+        };
         if (request.ListsIds && draft!.IsTooLarge)
             return new ApiError(ApiCode.TooLarge, ActionRefusals.TooManyMatch(Plan.MaxItems));
 
@@ -149,12 +168,24 @@ internal sealed class ChangeTasksOperation(
             return ApiError.BadRequest(RequestRefusals.RunIdsWithOtherAction);
         if (body is { Listed.Count: > 0, Intent.Plan.IsWhole: true })
             return ApiError.BadRequest(RequestRefusals.UseOnlyOne("plan", "list_ids"));
-        return body is { ListsIds: true, Intent.IsDryRun: false } ? NoDryRun : RefuseUntil(body);
+        if (body is { IncludesUnknown: true, Intent.Action: not PlanAction.Retry })
+            return ApiError.BadRequest(RequestRefusals.OnlyForAction("include_unknown", "retry"));
+        return body is { ListsIds: true, Intent.IsDryRun: false } ? NoDryRun : RefuseRepeat(body) ?? RefuseUntil(body);
+    }
+
+    /// <summary>Without a plan, a call that is sent twice would also repeat its own repetitions.</summary>
+    private static ApiError? RefuseRepeat(Body body)
+    {
+        if (body.Intent.Action != PlanAction.Run)
+            return body.SinceMs == 0 ? null : ApiError.BadRequest(RequestRefusals.OnlyForAction("since", "repeat"));
+        if (body.SinceMs == 0)
+            return ApiError.BadRequest(RequestRefusals.RepeatWithoutSince);
+        return body.Intent.IsPlanned ? null : ApiError.BadRequest(RequestRefusals.RepeatWithoutPlan);
     }
 
     private static ApiError? RefuseUntil(Body body) => body switch
     {
-        { UntilMs: 0 } or { Intent.Action: PlanAction.Dismiss } => null,
+        { UntilMs: 0 } or { Intent.Action: PlanAction.Dismiss or PlanAction.Run } => null,
         { Intent.Action: not PlanAction.Pause } => TakesNoUntil,
         _ when body.UntilMs > body.NowMs => null,
         _ => ApiError.BadRequest(ActionRefusals.PauseEndHasPassed(UnixTime.Format(body.UntilMs))),
@@ -169,25 +200,28 @@ internal sealed class ChangeTasksOperation(
     };
 
     /// <summary>
-    /// Reads one value of a filter. An empty text is refused, because it would match every task. Only tags can have
-    /// several values, so only they can reach MaxTags.
+    /// Reads one value of a filter. null and an empty text are refused, because they would match every task. Only tags
+    /// can have several values, so only they can reach MaxTags.
     /// </summary>
     private static bool ReadFilter(ref StrictJson json, FieldTable table, int field, Body body)
     {
-        if (!json.Scalar(out var text) || text.IsEmpty || body.Filters.All(table.Names[field]).Count == MaxTags)
+        if (json.IsNull || !json.Scalar(out var text) || text.IsEmpty
+            || body.Filters.All(table.Names[field]).Count == MaxTags)
             return json.Refuse(table, field);
         body.Filters.Add(table.Names[field], Encoding.UTF8.GetString(text.Span));
         return true;
     }
 
-    /// <summary>Reads an array of tags, or one tag without an array. Anything else is refused.</summary>
+    /// <summary>Reads one tag, or an array of tags. An empty array is refused: it would match all tasks.</summary>
     private static bool ReadTags(ref StrictJson json, FieldTable table, int field, Body body)
     {
         if (json.Scalar(out _) || !json.Array(table, field))
             return ReadFilter(ref json, table, field, body);
         while (json.NextElement())
             ReadFilter(ref json, table, field, body);
-        return json.Error is null;
+        var name = table.Names[field];
+        return json.Error is null && (body.Filters[name] is not null
+            || json.Fail(ApiError.BadRequest(FieldRefusals.Empty(name, table.Expected(field)))));
     }
 
     private static bool ReadTaskIds(ref StrictJson json, FieldTable table, int field, Body body)
@@ -210,14 +244,14 @@ internal sealed class ChangeTasksOperation(
 
     private static bool TrySetAction(Body body, string word)
     {
-        if (!Actions.Contains(word, StringComparer.OrdinalIgnoreCase))
-            return false;
-        body.Intent.Action = Enum.Parse<PlanAction>(word, ignoreCase: true);
-        return true;
+        var index = Array.FindIndex(Actions, action => action.Equals(word, StringComparison.OrdinalIgnoreCase));
+        body.Intent.Action = (PlanAction)(index + 1);
+        return index >= 0;
     }
 
     private sealed class Body
     {
+        public long SinceMs;
         public long UntilMs;
         public HashSet<(TaskId Task, long Sequence)>? Runs;
 
@@ -238,6 +272,8 @@ internal sealed class ChangeTasksOperation(
         public bool EndsAllPauses { get; set; }
 
         public bool SkipsHealthy { get; set; }
+
+        public bool IncludesUnknown { get; set; }
 
         public bool MeansAll { get; set; }
 

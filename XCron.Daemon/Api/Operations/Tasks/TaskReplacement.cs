@@ -8,6 +8,7 @@ using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
@@ -19,7 +20,8 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
 /// Finishes a create with if_exists = replace that has found its name taken. An existing task that has yet to run is
-/// updated. If it has finished or has another type, a new task replaces it, with a new id and so with new run ids.
+/// updated, and so is a one-time task that keeps its run. Otherwise a new task replaces it, with a new id and so with
+/// new run ids.
 /// </summary>
 internal sealed class TaskReplacement(
     StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
@@ -108,6 +110,15 @@ internal sealed class TaskReplacement(
     private CreateOutcome OfChanged(PlannedTask planned, TaskId newId, Wording[] effects)
     {
         var id = planned.IsNew ? newId : planned.Before!.Id;
+        if (planned is { IsNew: false, Before: { Definition.Type: TaskType.OneShot, NextDueMs: 0 } before })
+        {
+            // A batch is applied even if the run has gone on since it was planned.
+            if (before.Run is not { } run)
+                effects = [ChangeWarnings.NotRunAgain, .. effects];
+            else if (state.Tasks.Find(id)?.Runs.Find(run.Sequence)?.Attempt != run.Attempt)
+                effects = [ChangeWarnings.OldBodyMayBeDone(RunId.Format(id, run.Sequence)), .. effects];
+        }
+
         return new CreateOutcome(id, IsExisting: false, Error: null)
         {
             IsReplaced = planned.Before is not null,
@@ -142,6 +153,12 @@ internal sealed class TaskReplacement(
         // A format such as "+1h" means another time in each request.
         var givesDelay = task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format));
         var isRepeated = !givesDelay && validator.Repeats(task, record);
+        if (!isRepeated && !givesDelay && KeepsRun(ref task, record))
+        {
+            return validator.CompleteLike(ref task, record, record.CreateTimeMs)
+                ?? _planner.Update(ref task, record, nowMs, out planned);
+        }
+
         if (keepsId && validator.CompleteLike(ref task, record, isRepeated ? record.CreateTimeMs : nowMs) is { } error)
             return error;
 
@@ -161,5 +178,31 @@ internal sealed class TaskReplacement(
         return keepsId
             ? _planner.Update(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, record, nowMs, out planned);
+    }
+
+    /// <summary>
+    /// Whether the request gives a one-time task the time that it had, and its run either waits for an attempt or has
+    /// ended with the same body. The draft then gets that time in the words of the task, so that no run moves.
+    /// </summary>
+    private static bool KeepsRun(ref TaskDraft task, TaskRecord record)
+    {
+        if (!task.IsOneShot || record is not { Definition.Type: TaskType.OneShot, NextDueMs: 0 }
+            || record.Runs.Any(static run => run.IsUnderWay && !run.IsWaiting))
+            return false;
+
+        var stored = TaskDraft.Decode(record.DefinitionBytes);
+        var zone = (task.IsSet(TaskFields.Timezone) ? task : stored).Text(TaskFields.Timezone);
+        var dueMs = OneShotTime.DueMs(task.Bytes(TaskFields.Format), zone, record.CreateTimeMs);
+        var formerMs =
+            OneShotTime.DueMs(stored.Bytes(TaskFields.Format), stored.Text(TaskFields.Timezone), record.CreateTimeMs);
+        if (dueMs != formerMs || (record.Runs.IsEmpty && !task.IsSame(TaskFields.Body, in stored)))
+            return false;
+
+        task.Take(TaskFields.Format, in stored);
+        if (stored.IsSet(TaskFields.Timezone))
+            task.Take(TaskFields.Timezone, in stored);
+        else
+            task.Reset(TaskFields.Timezone);
+        return true;
     }
 }

@@ -3,14 +3,15 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api.Operations.Runs;
+namespace XCron.Daemon.Api.Operations.Plans;
 
-/// <summary>Counts what a <see cref="RunPlanner"/> has done, left out and refused, by runs and by tasks.</summary>
-internal sealed class RunTally(StateAccess state)
+/// <summary>Counts what a <see cref="BulkPlanner"/> has done, left out and refused, by runs and by tasks.</summary>
+internal sealed class BulkTally(StateAccess state)
 {
     private readonly long[] _outcomes = new long[Enum.GetValues<RepairOutcome>().Length];
     private readonly SortedDictionary<string, long> _leftOut = new(StringComparer.Ordinal);
@@ -21,12 +22,21 @@ internal sealed class RunTally(StateAccess state)
     /// <summary>Gets the tasks that change, or null.</summary>
     public AuditNotes? Audit { get; init; }
 
+    /// <summary>Gets each task that has changed, and can add to what the response says of it.</summary>
+    public Func<BulkItem, MatchedTask, MatchedTask>? Describe { private get; set; }
+
     /// <summary>How many scheduled times were sent or dismissed.</summary>
     public long Runs { get; private set; }
+
+    /// <summary>How many of these the service may have done already.</summary>
+    public long UnknownRuns { get; private set; }
 
     public long ChangedCount { get; private set; }
 
     public long RefusedCount { get; private set; }
+
+    /// <summary>How many items were of a task that somebody has deleted during the call.</summary>
+    public long GoneCount { get; private set; }
 
     /// <summary>The first of the changed tasks.</summary>
     public List<MatchedTask> Changed { get; } = [];
@@ -35,7 +45,7 @@ internal sealed class RunTally(StateAccess state)
     public List<MatchedTask> Refused { get; } = [];
 
     /// <summary>The first of the times that have an error, also for a caution, and that are not settled.</summary>
-    public List<(RepairItem Item, RepairVerdict Verdict)> Errors { get; } = [];
+    public List<(BulkItem Item, RepairVerdict Verdict)> Errors { get; } = [];
 
     public long ErrorCount { get; private set; }
 
@@ -60,9 +70,10 @@ internal sealed class RunTally(StateAccess state)
 
     public long CountOf(RepairOutcome outcome) => _outcomes[(int)outcome];
 
-    public void Count(RepairItem item, RepairVerdict verdict)
+    public void Count(BulkItem item, RepairVerdict verdict)
     {
         _outcomes[(int)verdict.Outcome]++;
+        GoneCount += verdict.Code == ResultCode.UnknownTask ? 1 : 0;
         if (verdict is { Error: not null, Outcome: not (RepairOutcome.Settled or RepairOutcome.DayIsDone) }
             && ++ErrorCount <= ApiLimits.MaxShownTasks)
             Errors.Add((item, verdict));
@@ -71,12 +82,13 @@ internal sealed class RunTally(StateAccess state)
         if (verdict.Outcome == RepairOutcome.NoRoom && (FirstWithoutRoomMs == 0 || item.TimeMs < FirstWithoutRoomMs))
             FirstWithoutRoomMs = item.TimeMs;
 
-        if (verdict.Outcome is RepairOutcome.Opens or RepairOutcome.Hastens or RepairOutcome.Dismisses)
+        if (verdict.Outcome is RepairOutcome.Opens or RepairOutcome.Hastens or RepairOutcome.Dismisses
+            or RepairOutcome.ChangesTask)
             CountRepair(item, verdict);
         else if (ReasonOf(verdict.Outcome) is { } reason)
             LeaveOut(reason, verdict.Runs);
         else if (verdict is { Error: { } error, Outcome: not RepairOutcome.Settled, Code: not ResultCode.UnknownTask })
-            CountRefusal(item.Task, error);
+            CountRefusal(item, error);
         else if (verdict.Outcome == RepairOutcome.Known && IsStillWaiting(item))
             LeaveOut(LeftOutRuns.Backoff, 1);
     }
@@ -91,40 +103,59 @@ internal sealed class RunTally(StateAccess state)
     public Wording[] WarningsWith(IEnumerable<LeftOutRuns> leftOut) =>
         [.. leftOut.Select(static one => LeftOutWarnings.Of(one.Reason, one.Count)), .. Warnings.ToArray()];
 
-    private void CountRepair(RepairItem item, RepairVerdict verdict)
+    /// <summary>The response of changeTasks for an action on runs.</summary>
+    /// <param name="matched">The tasks that match, and the named ones that are gone.</param>
+    public ChangeTasksResponse ResponseOf(Intent intent, long matched) => new()
     {
-        var (task, isFirst) = MarkCounted(item.Task, isRefused: false);
+        DryRun = intent.IsDryRun,
+        Changed = ChangedCount,
+        Unchanged = Math.Max(0, matched - ChangedCount - RefusedCount),
+        Refused = RefusedCount,
+        Runs = Runs,
+        LeftOut = LeftOut,
+        Tasks = Changed,
+        Errors = Refused,
+        Warnings = WarningsWith(LeftOut),
+    };
+
+    private void CountRepair(BulkItem item, RepairVerdict verdict)
+    {
+        var (task, isFirst) = MarkCounted(item, isRefused: false);
         Runs += verdict.Runs;
+        UnknownRuns += item.Seen?.Work >= Work.Unknown ? 1 : 0;
         Warnings.Add(task.Name ?? task.TaskId, verdict.Warnings);
         if (!isFirst)
             return;
 
         Audit?.AddTask(item.Task, task.Name ?? "");
+        task = Describe?.Invoke(item, task) ?? task;
         var lastResult = item.Seen?.Ended ?? item.Seen?.Open?.LastAttempt;
         if (++ChangedCount <= ApiLimits.MaxShownTasks)
             Changed.Add(task with { Error = ResponseValue.OrNull(lastResult?.Error ?? "") });
     }
 
-    private void CountRefusal(TaskId id, ApiError why)
+    private void CountRefusal(BulkItem item, ApiError why)
     {
-        var (task, isFirst) = MarkCounted(id, isRefused: true);
+        var (task, isFirst) = MarkCounted(item, isRefused: true);
         if (isFirst && ++RefusedCount <= ApiLimits.MaxShownTasks)
             Refused.Add(task with { Reason = why.Reason, Message = why.Text });
     }
 
     /// <summary>Returns the task for the response. IsFirst is false if it was counted this way before.</summary>
-    private (MatchedTask Task, bool IsFirst) MarkCounted(TaskId id, bool isRefused)
+    private (MatchedTask Task, bool IsFirst) MarkCounted(BulkItem item, bool isRefused)
     {
-        var task = state.Tasks.Find(id);
-        var isFirst = task?.Definition.Type != TaskType.Periodic || _counted.Add((id, isRefused));
+        var id = item.Task;
+        var task = item.Found ?? state.Tasks.Find(id);
+        var isOneOfSeveral = item.TimeMs != 0 && task?.Definition.Type == TaskType.Periodic;
+        var isFirst = !isOneOfSeveral || _counted.Add((id, isRefused));
         return (new() { TaskId = id.ToString(), Name = ResponseValue.OrNull(task?.Definition.Name ?? "") }, isFirst);
     }
 
     /// <summary>
-    /// Whether the run still waits for the same attempt. That happens because a retry does not bring the next attempt
-    /// of a periodic task forward, unless the task has in_order.
+    /// Whether the run still waits for the same attempt. Before the cluster version 0.12, a retry does not bring one of
+    /// the max_attempts of a periodic task forward.
     /// </summary>
-    private bool IsStillWaiting(RepairItem item) =>
+    private bool IsStillWaiting(BulkItem item) =>
         item.Seen is { Open.IsRetrying: true } seen
         && state.Tasks.Find(item.Task)?.Runs.Find(seen.Sequence) is { IsRetrying: true } run
         && run.Attempt == seen.Attempt;

@@ -1,29 +1,26 @@
-using Google.Protobuf;
-using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api.Operations.Runs;
+namespace XCron.Daemon.Api.Operations.Plans;
 
 /// <summary>
-/// Plans and carries out every call about many runs: changeTasks, runFailed, and retryRun with all. A dry run and the
-/// real call take the same steps. Each time is judged just before its command is written, and the log checks that
-/// command again. So a call that ends halfway can be repeated. Use an instance only once.
+/// Plans and carries out every call about many tasks or runs: changeTasks, runFailed, and retryRun with all. A dry run
+/// and the real call take the same steps. Each item is judged just before its command is written, and the log checks
+/// that command again. A call is not atomic, but one that ends halfway can be repeated. Use an instance for one call.
 /// </summary>
 /// <param name="state">Finds the tasks, and proposes the commands.</param>
 /// <param name="intent">What the caller wants, and what it has agreed to.</param>
 /// <param name="audit">Gets the tasks that change, or null.</param>
-internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? audit = null)
+internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? audit = null)
 {
-    /// <summary>The number of concurrent commands, which share a few log entries.</summary>
-    private const int MaxAtOnce = 256;
-
     // A task has room for only a few open runs. Its other times wait, and the loop polls for room. The loop gives up
     // when no time has got room for 10 s.
     private const int MaxWaiting = 100_000;
@@ -31,20 +28,27 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly List<(RepairItem Item, RepairVerdict Why)> _waiting = [];
+    private readonly BulkWriter _writer = new(state.Replica, intent.Action.IsForTasks());
+    private readonly List<(BulkItem Item, RepairVerdict Why)> _waiting = [];
 
-    // Whether the first pass is over, so that every time that is judged now has waited.
+    // Whether the first pass is over, so that every item that is judged now has waited.
     private bool _isPolling;
 
     /// <summary>
-    /// Gives the verdict on a time. The number says for how many times of the same task this pass has already decided
+    /// Gives the verdict on an item. The number says for how many times of the same task this pass has already decided
     /// to open a run or to write a dismissal.
     /// </summary>
-    public required Func<RepairCheck, RepairItem, int, RepairVerdict> Judge { private get; init; }
+    public required Func<RepairCheck, BulkItem, int, RepairVerdict> Judge { private get; init; }
+
+    /// <summary>Gets each item that has a command, before the next item is judged.</summary>
+    public Action<BulkItem>? Planned { private get; init; }
+
+    /// <summary>Can end the call before it writes so many commands.</summary>
+    public Func<int, ApiError?>? RefuseWrite { private get; init; }
 
     public bool WaitsForRoom { get; init; } = true;
 
-    public RunTally Tally { get; } = new(state) { Audit = intent.IsDryRun ? null : audit };
+    public BulkTally Tally { get; } = new(state) { Audit = intent.IsDryRun ? null : audit };
 
     /// <summary>What a dry run has counted. Null in a real call.</summary>
     public PlanDraft? Draft { get; } = intent.NewDraft(state);
@@ -52,15 +56,16 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
     /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="items">The times of one task must be together, the oldest first.</param>
     /// <param name="cancellationToken">Ends the loop between two writes.</param>
-    public async Task<ApiError?> RunAsync(IEnumerable<RepairItem> items, CancellationToken cancellationToken)
+    public async Task<ApiError?> RunAsync(IEnumerable<BulkItem> items, CancellationToken cancellationToken)
     {
+        _isPolling = false;
         var error = await WriteAsync(items, cancellationToken);
         var idlePolls = 0;
         while (error is null && _waiting.Count > 0 && idlePolls <= MaxIdlePolls)
         {
             if (idlePolls > 0)
                 await Task.Delay(PollInterval, state.Time, cancellationToken);
-            RepairItem[] again = [.. from one in _waiting orderby one.Item.Task.Value, one.Item.TimeMs select one.Item];
+            BulkItem[] again = [.. from one in _waiting orderby one.Item.Task.Value, one.Item.TimeMs select one.Item];
             _waiting.Clear();
             _isPolling = true;
             error = await WriteAsync(again, cancellationToken);
@@ -70,6 +75,7 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
 
         // The times that still wait are counted with the reason for their wait.
         _waiting.ForEach(one => Tally.Count(one.Item, one.Why));
+        _waiting.Clear();
         return error is null ? null : AfterEarlierWrites(error);
     }
 
@@ -78,42 +84,27 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
         ? error
         : error.AfterEarlierWrites() with
         {
-            Text = ActionRefusals.SomeDone(Tally.Runs, intent.Action == PlanAction.Dismiss, error.Text),
+            Text = intent.Action.IsForTasks()
+                ? ActionRefusals.SomeChanged(Tally.ChangedCount, error.Text)
+                : ActionRefusals.SomeDone(Tally.Runs, intent.Action == PlanAction.Dismiss, error.Text),
         };
 
-    private async Task<ApiError?> WriteAsync(IEnumerable<RepairItem> items, CancellationToken cancellationToken)
+    private async Task<ApiError?> WriteAsync(IEnumerable<BulkItem> items, CancellationToken cancellationToken)
     {
-        foreach (var some in FindCommands(items).Chunk(MaxAtOnce))
+        foreach (var some in FindCommands(items).Chunk(_writer.MaxSteps))
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (intent.IsDryRun)
-            {
-                Array.ForEach(some, one => CountOrWait(one.Item, one.Verdict));
-                continue;
-            }
-
-            var outcomes = await Task.WhenAll(
-                some.Select(async one => await state.Replica.ProposeAsync(one.Verdict.Command!.ToByteArray())));
-
-            // An unknown outcome wins over a rejection, because its command may have been applied.
-            ProposeOutcome? failed = null;
-            foreach (var ((item, verdict), outcome) in some.Zip(outcomes))
-            {
-                if (outcome is ProposeOutcome.Applied applied)
-                    CountOrWait(item, AsApplied(item, verdict, applied.Result));
-                else if (failed is not ProposeOutcome.Unknown)
-                    failed = outcome;
-            }
-
-            if (failed is not null)
-                return WriteOutcome.Of(failed);
+                Array.ForEach(some, step => CountOrWait(step.Item, step.Verdict));
+            else if ((RefuseWrite?.Invoke(some.Length) ?? await _writer.WriteAsync(some, CountApplied)) is { } error)
+                return error;
         }
 
         return null;
     }
 
-    /// <summary>Returns the times that have a command, for as many runs of each task as it has room for.</summary>
-    private IEnumerable<(RepairItem Item, RepairVerdict Verdict)> FindCommands(IEnumerable<RepairItem> items)
+    /// <summary>Returns the items that have a command, for as many runs of each task as it has room for.</summary>
+    private IEnumerable<BulkStep> FindCommands(IEnumerable<BulkItem> items)
     {
         var check = default(RepairCheck);
         var opening = 0;
@@ -121,7 +112,7 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
         {
             if (item.Task != check?.Account.Task.Id)
             {
-                check = state.Tasks.Find(item.Task) is { } task ? state.CheckOf(task) : null;
+                check = (item.Found ?? state.Tasks.Find(item.Task)) is { } task ? state.CheckOf(task) : null;
                 opening = 0;
             }
 
@@ -133,12 +124,22 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
             }
 
             opening += verdict.Outcome == RepairOutcome.Hastens ? 0 : 1;
-            yield return (item, verdict);
+            Planned?.Invoke(item);
+            yield return new(item, verdict, ExpectationOf(check!.Account.Task));
         }
     }
 
+    /// <summary>
+    /// With a plan, the log checks that a task is still unedited when it is changed. It finds the task for that check
+    /// only by name. The commands for runs have checks of their own.
+    /// </summary>
+    private Expectation? ExpectationOf(TaskRecord task) =>
+        intent.Action.IsForTasks() && intent.Plan.Has(task.Id) && task.Definition.Name is [_, ..] name
+            ? Expectations.OfTask(name, task)
+            : null;
+
     /// <summary>The check is null if the task is gone.</summary>
-    private RepairVerdict VerdictOn(RepairItem item, RepairCheck? check, int opening)
+    private RepairVerdict VerdictOn(BulkItem item, RepairCheck? check, int opening)
     {
         if (check is null)
             return Refusal(item, ResultCode.UnknownTask);
@@ -153,14 +154,14 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
         return WithinPlan(check.Account, item, Judge(check, item, opening));
     }
 
-    /// <summary>A dry run counts the times that a verdict would touch. A real call touches only those.</summary>
-    private RepairVerdict WithinPlan(TaskAccount account, RepairItem item, RepairVerdict verdict)
+    /// <summary>A dry run counts what a verdict would touch. A real call touches only that.</summary>
+    private RepairVerdict WithinPlan(TaskAccount account, BulkItem item, RepairVerdict verdict)
     {
         var task = account.Task;
         var touches = verdict.Command is not null || verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
         if (!touches)
         {
-            if (RunTally.ReasonOf(verdict.Outcome) is { } reason)
+            if (BulkTally.ReasonOf(verdict.Outcome) is { } reason)
                 Draft?.Show(task, account.At(item.TimeMs), reason);
             return verdict;
         }
@@ -169,21 +170,32 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
             return new(RepairOutcome.Refused) { Error = Plan.Edited };
 
         // One command dismisses all its times, so all are left out if the person has not seen one of them.
-        var times = verdict.Times ?? [account.At(item.TimeMs)];
+        var isForTask = intent.Action.IsForTasks();
+        var times = isForTask ? [] : verdict.Times ?? [account.At(item.TimeMs)];
 
         // The warnings of a dismissal come and go with the attempts of its run, so they do not count.
         var warnings = intent.Action == PlanAction.Dismiss ? 0 : verdict.Warnings.Count;
         if (!times.All(time => intent.Plan.Allows(task.Id, time, warnings)) || !intent.Plan.Allows(task.Id))
             return new(RepairOutcome.NotPlanned) { Runs = verdict.Runs };
 
-        Draft?.Count(task, times, warnings);
+        if (isForTask)
+            Draft?.Count(task);
+        else
+            Draft?.Count(task, times, warnings);
         return verdict;
     }
 
-    private RepairVerdict AsApplied(RepairItem item, RepairVerdict verdict, ApplyResult result)
+    private void CountApplied(BulkStep step, ApplyResult result) =>
+        CountOrWait(step.Item, AsApplied(step.Item, step.Verdict, result));
+
+    private RepairVerdict AsApplied(BulkItem item, RepairVerdict verdict, ApplyResult result)
     {
+        if (result.Code is ResultCode.NothingToPause or ResultCode.NotPaused)
+            return new(RepairOutcome.Known);
         if (result.Code != ResultCode.Ok)
             return Refusal(item, result.Code);
+        if (verdict.Outcome == RepairOutcome.ChangesTask)
+            return verdict;
 
         var wasAlreadyRepaired = verdict.Outcome == RepairOutcome.Dismisses
             ? DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed == 0
@@ -191,41 +203,21 @@ internal sealed class RunPlanner(StateAccess state, Intent intent, AuditNotes? a
         return wasAlreadyRepaired ? new(RepairOutcome.Known) : verdict;
     }
 
-    private RepairVerdict Refusal(RepairItem item, long code) =>
+    private RepairVerdict Refusal(BulkItem item, long code) =>
         RepairCheck.RefusedByLog(code) with { Error = state.ErrorOf(code, new TaskKey(item.Task, null)) };
 
-    /// <summary>Counts the verdict as final, or lets the time wait for the next poll.</summary>
-    private void CountOrWait(RepairItem item, RepairVerdict verdict)
+    /// <summary>Counts the verdict as final, or lets the item wait for the next poll.</summary>
+    private void CountOrWait(BulkItem item, RepairVerdict verdict)
     {
         var lacksRoom = verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
         var canWait = WaitsForRoom && (lacksRoom || verdict.Code == ResultCode.Changed) && _waiting.Count < MaxWaiting;
         if (canWait && !intent.IsDryRun)
         {
-            _waiting.Add((item, verdict));
+            _waiting.Add((item with { Found = null }, verdict));
             return;
         }
 
         // A dry run assumes that the real call would get room by waiting.
         Tally.Count(item, canWait ? verdict with { Outcome = RepairOutcome.Opens, Error = null } : verdict);
-    }
-}
-
-/// <summary>
-/// A scheduled time that a call wants to repair. Seen is its latest run when the call found it, or null if it had none.
-/// </summary>
-internal sealed record RepairItem(TaskId Task, long TimeMs, RunAccount? Seen)
-{
-    /// <summary>Whether the repair opens a further run in the task.</summary>
-    public bool NeedsRoom { get; init; } = Seen is not { IsOpen: true };
-
-    /// <summary>
-    /// Whether this is still the run that the call has seen. An open run stays the same through further attempts. An
-    /// ended run does not if somebody has retried it since, because a retry keeps its number.
-    /// </summary>
-    public bool Means(RunAccount latest)
-    {
-        if (Seen is null || latest.Sequence != Seen.Sequence)
-            return false;
-        return Seen.IsOpen || (!latest.IsOpen && latest.Attempt == Seen.Attempt);
     }
 }

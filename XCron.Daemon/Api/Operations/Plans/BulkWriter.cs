@@ -1,0 +1,93 @@
+using Google.Protobuf;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Plans;
+
+/// <summary>
+/// Writes the commands of a <see cref="BulkPlanner"/> to the log, a few hundred at a time, so that claims and results
+/// pass between them.
+/// </summary>
+/// <param name="isForTasks">Whether they are deletes, pauses or resumes. Only those can be steps of a batch.</param>
+internal sealed class BulkWriter(IReplica replica, bool isForTasks)
+{
+    public int MaxSteps => isForTasks ? 500 : 256;
+
+    /// <summary>Returns the error at which it stopped, or null.</summary>
+    /// <param name="steps">
+    /// Followers before their predecessors. Steps without an expectation are written first. That keeps the order,
+    /// because no task can follow or need a task without a name.
+    /// </param>
+    /// <param name="count">Gets each step that the log has decided.</param>
+    public async Task<ApiError?> WriteAsync(BulkStep[] steps, Action<BulkStep, ApplyResult> count)
+    {
+        if (!isForTasks)
+            return await WriteEachAsync(steps, count);
+        return await WriteBatchAsync(Array.FindAll(steps, static step => step.Expected is null), isAtomic: false, count)
+            ?? await WriteBatchAsync(Array.FindAll(steps, static step => step.Expected != null), isAtomic: true, count);
+    }
+
+    /// <summary>Concurrent commands share a few log entries.</summary>
+    private async Task<ApiError?> WriteEachAsync(BulkStep[] steps, Action<BulkStep, ApplyResult> count)
+    {
+        var outcomes = await Task.WhenAll(
+            steps.Select(async step => await replica.ProposeAsync(step.Verdict.Command!.ToByteArray())));
+
+        // An unknown outcome wins over a rejection, because its command may have been applied.
+        ProposeOutcome? failed = null;
+        foreach (var (step, outcome) in steps.Zip(outcomes))
+        {
+            if (outcome is ProposeOutcome.Applied applied)
+                count(step, applied.Result);
+            else if (failed is not ProposeOutcome.Unknown)
+                failed = outcome;
+        }
+
+        return failed is null ? null : WriteOutcome.Of(failed);
+    }
+
+    /// <summary>
+    /// Only an atomic batch can have expectations, and the log refuses it as a whole. So a refused batch is halved
+    /// until each failing step stands alone. That step gets the code Changed, so the planner judges it again.
+    /// </summary>
+    private async Task<ApiError?> WriteBatchAsync(BulkStep[] steps, bool isAtomic, Action<BulkStep, ApplyResult> count)
+    {
+        if (steps.Length == 0)
+            return null;
+        var batch = new Batch { Atomic = isAtomic, Steps = { steps.Select(static step => step.Verdict.Command) } };
+        if (isAtomic)
+            batch.Expected.AddRange(steps.Select(static step => step.Expected));
+        switch (await replica.ProposeAsync(TaskCommands.EncodeBatch(batch)))
+        {
+            case ProposeOutcome.Applied { Result.Code: ResultCode.Ok } applied:
+                foreach (var (step, answer) in steps.Zip(StepResults.Decode(applied.Result.Data.Span)))
+                    count(step, new(answer.Code));
+                return null;
+            case ProposeOutcome.Applied when steps is [var only]:
+                count(only, new(ResultCode.Changed));
+                return null;
+            case ProposeOutcome.Applied:
+                var half = steps.Length / 2;
+                return await WriteBatchAsync(steps[..half], isAtomic, count)
+                    ?? await WriteBatchAsync(steps[half..], isAtomic, count);
+
+            // A full disk keeps a reserve for deletes and pauses, but atomic batches may not use it. So the steps are
+            // written without their expectations.
+            case ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } when isAtomic:
+                return await WriteBatchAsync(steps, isAtomic: false, count);
+            case var outcome:
+                return WriteOutcome.Of(outcome);
+        }
+    }
+}
+
+/// <summary>
+/// An item with a verdict that has a command. Expected says what the task must still be when the log applies the
+/// command, and is null if the log need not check that.
+/// </summary>
+internal sealed record BulkStep(BulkItem Item, RepairVerdict Verdict, Expectation? Expected);
