@@ -239,7 +239,9 @@ internal sealed class EditEffectTests : IDisposable
         await _world.OnJobAsync("pauseTask");
         await PassHoursAsync(2);
 
-        var plan = await _world.DoAsync("apply", """{"set": "pay", "tasks": [], "prune": true, "dry_run": true}""");
+        var plan = await _world.DoAsync("apply", $$"""
+            {"set": "pay", "tasks": [{{JobWorld.TaskOf("rest", "@manual", "")}}], "prune": true, "dry_run": true}
+            """);
 
         Assert.That(WarningsOf(plan), Does.Contain("This ends 1 run (2027-01-15 09:00:00"));
     }

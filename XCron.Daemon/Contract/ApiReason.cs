@@ -107,7 +107,7 @@ internal static class ApiReason
         BackfillInProgress => "a backfill of this chain has not ended",
         DifferentPauses => "a resume by a filter would end different pauses; choose one, or add all_pauses",
         ExtraRequired => "the one-time task has yet to run, so it would run twice; add extra if you want that",
-        RenameUnclear => "an apply may rename a task, but several tasks look alike; add renamed_from",
+        RenameUnclear => "a new task of an apply may be an old one; add renamed_from, or delete the old task",
         "too_large" => "the request or the task is too large",
         OutcomeUnknown => "the change may have been written, or may be written later",
         NotWritten => "nothing was written",

@@ -56,7 +56,10 @@ internal sealed class ApplyRequest
                 Fields = static () => CalendarItemFields,
             },
             ItemsReader(CalendarTable.MaxCalendars, static request => request.Calendars))
-        .Flag("prune", "Deletes the tasks of the set that are not listed.", static (request, on) => request.Prunes = on)
+        .Flag(
+            "prune",
+            "Deletes the tasks of the set that are not listed. If none is listed, the call is refused instead.",
+            static (request, on) => request.Prunes = on)
         .Flag("adopt", "Takes over listed tasks that belong to no set.", static (request, on) => request.Adopts = on)
         .Flag("dry_run", "Returns the changes without making them.", static (request, on) => request.IsDryRun = on)
         .Text(

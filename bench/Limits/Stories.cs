@@ -64,7 +64,7 @@ internal static class Stories
         await measure("`apply` a line in order", () => ApplyOf(size, InOrder));
         await measure("`apply` a change of each", () => ApplyOf(size, InOrder + "\"title\":\"new\","));
         await measure("`apply` without `in_order`", () => ApplyOf(size, ""));
-        await measure("`apply` that prunes them", () => ApplyOf(0, ""));
+        await measure("`apply` that prunes them", () => ApplyOf(1, ""));
 
         Task ApplyOf(int steps, string options) => node.PostAsync("apply", $$"""
             {"set":"s","prune":true,"tasks":[{{string.Join(',', LineOf(node, steps, options))}}]}

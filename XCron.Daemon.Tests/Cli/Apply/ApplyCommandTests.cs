@@ -178,6 +178,21 @@ internal sealed class ApplyCommandTests : SharedNode
     }
 
     [Test]
+    public async Task A_file_without_tasks_deletes_nothing_and_names_the_command_that_does()
+    {
+        var chain = Toml("empty", "a") + Toml("empty", "b").Split('\n', 2)[1].Replace(Format, "@after empty/a");
+        await SucceedAsync(Shell, "apply", Save("full.toml", chain), "--yes");
+
+        var refused = await Shell.RunAsync("apply", Save("empty.toml", Toml("empty")), "--prune", "--yes");
+        Assert.That(refused.Exit, Is.EqualTo(ExitCode.Failed));
+        Assert.That(refused.Errors, Does.Contain("xcron delete --set empty"));
+        Assert.That((await CallAsync("listTasks?set=empty")).GetProperty("tasks").GetArrayLength(), Is.EqualTo(2));
+        await SucceedAsync(Shell with { Width = 80, Input = "y\n" }, "delete", "--set", "empty");
+
+        Assert.That((await CallAsync("listTasks?set=empty")).GetProperty("tasks").GetArrayLength(), Is.Zero);
+    }
+
+    [Test]
     public async Task All_errors_come_at_once_with_their_lines()
     {
         var path = Save("tasks.toml", $$"""

@@ -97,6 +97,30 @@ internal static class ApplyRefusals
         + "同一天的工作可能做两遍。",
         task, dropped);
 
+    public static Wording BothWouldRun(object? tasks, object? first) => new(
+        "this new task has the same callback as {0}, which the request no longer declares, so both would run. If it is "
+        + "the same job, give it renamed_from with the old name. If it is another job, declare both, or first delete "
+        + "the old task: xcron delete {1}",
+        "这个新任务的回调与请求不再声明的 {0} 相同，两者都会执行。如果是同一个作业，请加上 renamed_from 并写明旧名称。"
+        + "如果是另一个作业，请同时声明两者，或先删除旧任务：xcron delete {1}",
+        tasks, first);
+
+    public static Wording MayRenamePaused(object? task) => new(
+        "this new task has the same callback as {0}, which is paused and which the request no longer declares. If it "
+        + "is the same job, give it renamed_from with the old name, and it stays paused. If it is another job, declare "
+        + "both, or first delete the old task: xcron delete {0}",
+        "这个新任务的回调与 {0} 相同，而后者已暂停，且请求不再声明它。如果是同一个作业，请加上 renamed_from 并写明旧名称，"
+        + "它会保持暂停。如果是另一个作业，请同时声明两者，或先删除旧任务：xcron delete {0}",
+        task);
+
+    public static Wording PrunesAll(object? set) => new(
+        "«prune» would delete every task of the set {0}, because the request has no tasks; nothing was changed. To "
+        + "delete them on purpose, call changeTasks with the action delete and this set, or run: "
+        + "xcron delete --set {0}",
+        "请求中没有任务，«prune» 会删除任务集 {0} 的全部任务。没有做任何修改。如果确实要删除，请调用 changeTasks，"
+        + "action 为 delete 并指定这个 set，或运行：xcron delete --set {0}",
+        set);
+
     public static Wording PrunedHasFollowers(object? followers) => new(
         "prune would delete this task, but other tasks run after it: {0}; list it, or change their format",
         "prune 会删除此任务，但它还有后续任务：{0}。请列出它，或修改它们的 format",

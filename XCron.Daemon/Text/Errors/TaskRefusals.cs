@@ -193,14 +193,6 @@ internal static class TaskRefusals
         "«name» 已被任务 {0} 使用，请换一个名称⟦。要修改那个任务，请加上 \"if_exists\": \"replace\"⟧",
         task);
 
-    public static Wording UnclearRename(object? tasks) => new(
-        "this new task has the same schedule and callback as {0}, which the request no longer declares, so both would "
-        + "run. Several tasks look alike, so xcron cannot tell which one is renamed; give that one renamed_from, or "
-        + "delete the old tasks first",
-        "这个新任务的时间安排和回调与请求不再声明的 {0} 相同，两者都会执行。有多个任务彼此相同，xcron 无法判断哪个是改名。"
-        + "请给改名的任务加上 renamed_from，或先删除旧任务",
-        tasks);
-
     public static Wording HasBacklog(object? path, object? runs) => new(
         "«{0}» cannot change like this now, because the task is in order and has yet to do {1}; let it catch up, "
         + "or dismiss these runs with skip",

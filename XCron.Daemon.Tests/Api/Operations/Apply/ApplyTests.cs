@@ -166,13 +166,33 @@ internal sealed class ApplyTests
         var renamed = await _world.ApplyAsync(
             Prune, Item("a", "@after y"), Item("y", "@after z"), Item("z", "@every 1s"));
         await _world.PassAsync(1.5);
-        var pruned = await _world.ApplyAsync(Prune);
+        var pruned = await _world.ApplyAsync(Prune, Item("rest", Daily));
 
         Assert.That(turned, Is.EqualTo("update a format; update b format; update c format"));
         Assert.That(
             renamed, Is.EqualTo("update a format callback.timeout; delete b; delete c; create y; create z"));
         Assert.That(_world.Calls.Select(static call => call.Task), Is.EqualTo(new[] { "z", "y", "a" }));
-        Assert.That(pruned, Is.EqualTo("delete a; delete y; delete z"));
+        Assert.That(pruned, Is.EqualTo("delete a; create rest; delete y; delete z"));
+        Assert.That(StateFixture.AllOf(_world.Tasks), Has.Count.EqualTo(2));
+    }
+
+    [TestCase("")]
+    [TestCase(""", "tasks": [], "queues": [{"name": "bank"}] """)]
+    [TestCase(""", "dry_run": true """)]
+    public async Task Prune_without_tasks_is_refused_until_the_set_is_deleted_on_purpose(string more)
+    {
+        var empty = $$"""{"set": "gone", "prune": true {{more}} }""";
+        await _world.CreateAsync("other", Daily);
+        await _world.CreateAsync("a", Daily, "\"set\": \"gone\"");
+        await _world.CreateAsync("b", "@after a", "\"set\": \"gone\"");
+        var entries = _world.LogLength;
+
+        var refused = await _world.PostAsync("apply", empty);
+        Assert.That((refused.Code, _world.LogLength), Is.EqualTo((1040, entries)));
+        Assert.That(refused.Message, Does.Contain("changeTasks"));
+        await _world.DoAsync("changeTasks", """{"action": "delete", "set": "gone"}""");
+
+        await _world.DoAsync("apply", empty);
         Assert.That(StateFixture.AllOf(_world.Tasks), Has.Count.EqualTo(1));
     }
 
@@ -237,7 +257,7 @@ internal sealed class ApplyTests
         await _world.CreateAsync("outside", "@after a");
         await _world.PassAsync(2);
 
-        var answer = await _world.PostAsync("apply", Request(Prune));
+        var answer = await _world.PostAsync("apply", Request(Prune, Item("rest", Daily)));
 
         Assert.That(ErrorsOf(answer), Is.EquivalentTo(new[] { "task  a", "task  job" }));
         Assert.That(answer.Text, Does.Contain("run after it: outside;").And.Contain("a worker has run"));

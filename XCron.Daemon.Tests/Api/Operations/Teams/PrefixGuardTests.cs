@@ -128,7 +128,9 @@ internal sealed class PrefixGuardTests
 
         ApiAnswer[] answers =
         [
-            await _host.PostAsync("apply", """{"set":"pay/all","prune":true,"tasks":[]}"""),
+            await _host.PostAsync("apply", $$"""
+                {"set":"pay/all","prune":true,"tasks":[{"name":"pay/new","format":"@manual",{{TeamHost.Callback}} }]}
+                """),
             await _host.PostAsync("deleteTask", """{"name":"pay/report"}"""),
             await _host.PostAsync("deleteQueue", """{"name":"pay/q"}"""),
         ];

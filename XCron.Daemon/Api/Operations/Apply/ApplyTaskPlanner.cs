@@ -68,6 +68,9 @@ internal sealed class ApplyTaskPlanner
         where task.Before is not null && (task.MovesRuns || IsDelete(task))
         select task.Before!.Id;
 
+    /// <summary>Whether a step deletes a task.</summary>
+    public bool Deletes => _tasks.Values.Any(static planned => IsDelete(planned.Task));
+
     /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
     public long AddSteps()
     {

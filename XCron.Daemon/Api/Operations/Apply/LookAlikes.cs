@@ -11,6 +11,7 @@ namespace XCron.Daemon.Api.Operations.Apply;
 /// <summary>
 /// Finds the renames that an apply does not state. If a set loses one task and gains one that sends the same request at
 /// the same times, both are the same job. As two tasks, they would do each night twice, with different run ids.
+/// If only the request is the same, or the lost task is paused, xcron cannot know that, and refuses the gained task.
 /// </summary>
 /// <param name="renames">Knows the stated renames, and gets those that are found.</param>
 /// <param name="prunes">Whether the apply deletes the tasks that the set loses.</param>
@@ -22,7 +23,7 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
     /// <summary>Returns the gained tasks that are renamed tasks, or that are refused because they may be.</summary>
     public List<Match> Find(List<Gained> gained)
     {
-        var lost = renames.Lost.ToLookup(static task => KeyOf(EncodedDefinition.Decode(task.DefinitionBytes)));
+        var lost = renames.Lost.ToLookup(KeyOf);
         var names = gained.Select(static task => task.Definition.Name).ToHashSet();
         var followers = gained.ToLookup(PredecessorOf);
 
@@ -36,19 +37,48 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
             level = [.. level.SelectMany(task => followers[task.Definition.Name])];
         }
 
+        // All renames are known by now, so a task that is still lost is not renamed to another item.
+        var doubtful = renames.Lost.Where(task => IsPaused(task) || (!prunes && RunsByItself(task)))
+            .ToLookup(static task => KeyOf(task).Request);
+        var renamed = matches.Select(static match => match.Index).ToHashSet();
+        foreach (var task in gained.Where(task => !renamed.Contains(task.Index)))
+        {
+            var request = KeyOf(task.Definition).Request;
+            if (doubtful.Contains(request))
+                matches.Add(new(task.Index, Renamed: null, RefusalOf(doubtful[request])));
+        }
+
         return matches;
     }
 
+    /// <summary>
+    /// A renamed task stays paused, and a new one runs. So a wrong guess would either undo a pause, or keep a new job
+    /// from ever running.
+    /// </summary>
+    private static ApiError RefusalOf(IEnumerable<TaskRecord> lost)
+    {
+        var names = lost.Take(MaxNamed).Select(static task => task.Definition.Name).ToList();
+        var text = lost.FirstOrDefault(IsPaused) is { } paused
+            ? ApplyRefusals.MayRenamePaused(paused.Definition.Name)
+            : ApplyRefusals.BothWouldRun(string.Join(", ", names), names[0]);
+        return new ApiError(ApiCode.Conflict, text, ApiReason.RenameUnclear);
+    }
+
     private static string PredecessorOf(Gained task) => ScheduleParser.ReadAfter(task.Definition.Format)?.Name ?? "";
+
+    private static Key KeyOf(TaskRecord task) => KeyOf(EncodedDefinition.Decode(task.DefinitionBytes));
 
     private static Key KeyOf(TaskDefinition task)
     {
         var after = ScheduleParser.ReadAfter(task.Format);
         var headers = task.Headers.Select(static header => $"{header.Name.ToLowerInvariant()}:{header.Value}");
+        var body = TaskItem.TokensOf(task.Body.IsEmpty ? "{}"u8 : task.Body.Span);
         return new(
-            after, after is null ? task.Format : "", task.Calendar, task.WorkingDays, task.MaxRuns, task.Method,
-            task.Url, string.Join('\n', headers), TaskItem.TokensOf(task.Body.IsEmpty ? "{}"u8 : task.Body.Span));
+            after, after is null ? task.Format : "", task.Calendar, task.WorkingDays, task.MaxRuns,
+            new Request(task.Method, task.Url, string.Join('\n', headers), body));
     }
+
+    private static bool IsPaused(TaskRecord task) => task.Phase == TaskPhase.Paused;
 
     private static bool RunsByItself(TaskRecord task) => !task.IsFinished && !task.Definition.IsManual;
 
@@ -58,24 +88,20 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
         return key.After is { } after ? key with { After = after with { Name = renames.OldNameOf(after.Name) } } : key;
     }
 
-    /// <summary>Decides about tasks with one key. A pair is a rename only if neither task has another match.</summary>
+    /// <summary>Finds the renames among tasks with one key: the pairs in which neither has another match.</summary>
     private List<Match> Pair(Gained[] gained, TaskRecord[] lost)
     {
         List<Match> matches = [];
         var terms = Array.ConvertAll(lost, static task => task.Definition.Terms);
         foreach (var task in gained)
         {
-            int[] alike = [.. Enumerable.Range(0, lost.Length).Where(index => IsAlike(task, index)).Take(MaxNamed)];
-            if (alike is [var only] && !Array.Exists(gained, other => other != task && IsAlike(other, only)))
+            int[] alike = [.. Enumerable.Range(0, lost.Length).Where(index => IsAlike(task, index)).Take(2)];
+            if (alike is not [var only] || IsPaused(lost[only]))
+                continue;
+            if (!Array.Exists(gained, other => other != task && IsAlike(other, only)))
             {
                 renames.Add(lost[only], task.Definition.Name);
                 matches.Add(new(task.Index, lost[only], Error: null));
-            }
-            else if (!prunes && Array.Exists(alike, index => RunsByItself(lost[index])))
-            {
-                var names = string.Join(", ", alike.Select(index => lost[index].Definition.Name));
-                var error = new ApiError(ApiCode.Conflict, TaskRefusals.UnclearRename(names), ApiReason.RenameUnclear);
-                matches.Add(new(task.Index, Renamed: null, error));
             }
         }
 
@@ -104,10 +130,10 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
     /// <summary>The task that an item renames, or else why the item is refused.</summary>
     internal sealed record Match(int Index, TaskRecord? Renamed, ApiError? Error);
 
-    /// <summary>
-    /// When a task runs and what it sends. Options that only judge the response, such as the timeout, are left out.
-    /// </summary>
+    /// <summary>When a task runs and what it sends.</summary>
     private sealed record Key(
-        AfterSchedule? After, string Format, string Calendar, long WorkingDays, long MaxRuns, string Method, string Url,
-        string Headers, string Body);
+        AfterSchedule? After, string Format, string Calendar, long WorkingDays, long MaxRuns, Request Request);
+
+    /// <summary>What a task sends. Options that only judge the response, such as the timeout, are left out.</summary>
+    private sealed record Request(string Method, string Url, string Headers, string Body);
 }
