@@ -124,6 +124,27 @@ internal sealed class DefaultsTests
             new() { Name = "alike", Tasks = [.. names.Select(static name => XCronTask.Cron(name, Yearly, "/a"))] });
     }
 
+    [Test]
+    public async Task An_apply_neither_guesses_nor_empties_a_set([Values] bool isFake)
+    {
+        await using var shop = new Shop(_server, set: null);
+        var client = isFake ? new FakeXCronClient() : (IXCronClient)shop.Client;
+        await ApplyAsync(prunes: false, XCronTask.Cron("guess/a", Yearly, "/a"));
+
+        await RefusedAsync("rename_unclear", prunes: false, XCronTask.Cron("guess/b", "0 1 1 1 *", "/a"));
+        await RefusedAsync("conflict", prunes: true);
+        await client.PauseAsync("guess/a");
+        await RefusedAsync("rename_unclear", prunes: true, XCronTask.Cron("guess/b", Yearly, "/a"));
+
+        Assert.That((await client.ListAsync(new() { Set = "guess" }).SingleAsync()).Name, Is.EqualTo("guess/a"));
+
+        Task<XCronApplied> ApplyAsync(bool prunes, params XCronTask[] tasks) =>
+            client.ApplyAsync(new() { Name = "guess", Tasks = tasks, Prune = prunes });
+
+        Task RefusedAsync(string reason, bool prunes, params XCronTask[] tasks) => Assert.ThatAsync(
+            () => ApplyAsync(prunes, tasks), Throws.TypeOf<XCronException>().With.Property("Reason").EqualTo(reason));
+    }
+
     private static async Task<string> FieldAsync(Shop shop, string task, string field) =>
         $"{(await shop.Client.QueryAsync(task))!.Json.GetProperty(field)}";
 }

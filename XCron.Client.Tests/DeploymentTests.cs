@@ -93,6 +93,39 @@ internal sealed class DeploymentTests
     }
 
     [Test]
+    public async Task With_prune_a_new_name_and_hour_leave_one_task_also_after_a_rollback()
+    {
+        await using var balancer = new Balancer();
+        await using var first = Pruning("hour/old", Yearly);
+        await using var second = Pruning("hour/new", "0 1 1 1 *");
+        await balancer.StartAsync(first);
+        await first.StartAsync(HealthStatus.Healthy, "declared");
+        await second.StartAsync(HealthStatus.Degraded, "has reached another version");
+
+        balancer.Instances = [second];
+        await second.UntilAsync(HealthStatus.Healthy, "declared");
+        await first.UntilAsync(HealthStatus.Degraded, "hour/old (missing)");
+        Assert.That(await NameAsync(), Is.EqualTo("hour/new"));
+
+        balancer.Instances = [first];
+        await first.UntilAsync(HealthStatus.Healthy, "declared");
+        Assert.That(await NameAsync(), Is.EqualTo("hour/old"));
+
+        async Task<string?> NameAsync() => (await first.Client.ListAsync(new() { Set = "hour" }).SingleAsync()).Name;
+
+        Shop Pruning(string name, string schedule)
+        {
+            var shop = new Shop(_server, "hour", options =>
+            {
+                options.CallbackUrl = balancer.Url;
+                options.Prune = true;
+            });
+            shop.Jobs.MapPost("/a", shop.Receive).AsJob(name, schedule);
+            return shop;
+        }
+    }
+
+    [Test]
     public async Task A_version_at_another_address_keeps_the_tasks_until_it_is_gone()
     {
         await using var blue = Version("color", "/a", url: null);

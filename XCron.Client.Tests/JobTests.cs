@@ -165,15 +165,38 @@ internal sealed class JobTests
     }
 
     [Test]
-    public async Task Leftovers_of_an_application_without_jobs_are_shown_or_pruned([Values] bool prunes)
+    public async Task An_application_without_jobs_names_its_leftovers_and_never_prunes_them([Values] bool prunes)
     {
         var set = $"gone/{prunes}";
         await using var shop = new Shop(_server, set, options => options.Prune = prunes);
         await shop.Client.ApplyAsync(new() { Name = set, Tasks = [XCronTask.Cron(set, Yearly, "/a")] });
 
-        await shop.StartAsync(prunes ? HealthStatus.Healthy : HealthStatus.Degraded, "is declared");
+        await shop.StartAsync(HealthStatus.Degraded, prunes ? $"xcron delete --set {set}" : $"xcron delete {set}");
+        Assert.That(await shop.Client.QueryAsync(set), Is.Not.Null);
+        await shop.Client.DeleteAsync(set);
 
-        Assert.That(await shop.Client.QueryAsync(set), prunes ? Is.Null : Is.Not.Null);
+        await shop.UntilAsync(HealthStatus.Healthy, "is declared");
+    }
+
+    [Test]
+    public async Task An_unclear_rename_is_degraded_with_its_new_queue_until_a_person_decides([Values] bool prunes)
+    {
+        var set = new XCronTaskSet { Name = $"unclear/{prunes}", Queues = [new() { Name = $"unclear/{prunes}" }] };
+        var (old, next) = ($"{set.Name}/old", $"{set.Name}/new");
+        await using var shop = new Shop(
+            _server, set.Name, options => options.Prune = prunes, services => services.DeclareXCron(set));
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob(next, Yearly);
+        await shop.Client.ApplyAsync(new() { Name = set.Name, Tasks = [XCronTask.Cron(old, "0 0 2 1 *", "/jobs/a")] });
+        if (prunes)
+            await shop.Client.PauseAsync(old);
+
+        await shop.StartAsync(HealthStatus.Degraded, $"xcron delete {old}");
+        Assert.That(await shop.Client.QueryAsync(next), Is.Null);
+        Assert.That((await shop.Client.ListQueuesAsync()).Select(static one => one.Queue.Name), Has.Member(set.Name));
+        await shop.Client.DeleteAsync(old);
+
+        await shop.UntilAsync(HealthStatus.Healthy, "is declared");
+        Assert.That((await shop.Client.QueryAsync(next))?.State, Is.EqualTo(XCronTaskState.Scheduled));
     }
 
     [Test]

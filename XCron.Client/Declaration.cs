@@ -16,7 +16,8 @@ namespace XCron.Client;
 /// a rolling deployment would undo each other's schedules, and no change by an operator would last.
 ///
 /// A test callback that fails makes it degraded, and never unhealthy. Many load balancers ask all health checks, and
-/// would never send the callback to an instance that is waiting for it.
+/// would never send the callback to an instance that is waiting for it. So does a rename that is unclear: that depends
+/// on the stored tasks, so the same code can be right in one cluster and refused in the next.
 /// </remarks>
 internal sealed class Declaration(
     IServiceProvider services, IOptions<XCronOptions> options, TimeProvider time, ILogger<Declaration> log)
@@ -95,9 +96,9 @@ internal sealed class Declaration(
 
         if (client is XCronClient)
             PrepareCheck(set);
-        (SetName, _owesPrune, _listens) = (set.Name, set.Prune, addresses.Count > 0);
+        (SetName, _listens) = (set.Name, addresses.Count > 0);
         _state = new State(HealthStatus.Degraded, $"The set {set.Name} is pending.");
-        _loop = LoopAsync(client, set with { Prune = false }, _stopping.Token);
+        _loop = LoopAsync(client, set, _stopping.Token);
         return Task.CompletedTask;
     }
 
@@ -124,9 +125,29 @@ internal sealed class Declaration(
         + $"{(elsewhere.Count == 1 ? "calls" : "call")} another address, such as "
         + $"{new Uri(elsewhere[0].Url).Authority}.";
 
-    private static async Task<IReadOnlyList<XCronChange>> PlanAsync(
-        IXCronClient client, XCronTaskSet set, CancellationToken stop) =>
-        (await client.ApplyAsync(set with { DryRun = true, IsQuiet = true }, note: null, stop)).Changes;
+    /// <summary>Returns what an apply would create or update. Leftovers are reported apart.</summary>
+    private async Task<IReadOnlyList<XCronChange>> PlanAsync(
+        IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
+        var plan = await ApplyAsync(client, set with { DryRun = true, IsQuiet = true }, stop);
+        return [.. plan.Changes.Where(static change => change.Action != "delete")];
+    }
+
+    /// <summary>A leftover that cannot be deleted, as while its job is at work, holds back no other task.</summary>
+    private async Task<XCronApplied> ApplyAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
+        var note = set.DryRun ? null : _version?.Note;
+        try
+        {
+            return await client.ApplyAsync(set, note, stop);
+        }
+        catch (XCronException refusal) when (set.Prune && refusal.Code == Servers.Conflict && IsRefusal(refusal))
+        {
+            var applied = await client.ApplyAsync(set with { Prune = false }, note, stop);
+            _owesPrune |= !set.DryRun;
+            return applied;
+        }
+    }
 
     private void PrepareCheck(XCronTaskSet set)
     {
@@ -204,7 +225,7 @@ internal sealed class Declaration(
     {
         if (_isAccepted)
             return await PlanAsync(client, set, stop);
-        await client.ApplyAsync(set, _version?.Note, stop);
+        await ApplyAsync(client, set, stop);
         _isAccepted = true;
         return [];
     }
@@ -221,20 +242,26 @@ internal sealed class Declaration(
             return null;
 
         // A wrong set must show before the instance gets any traffic.
-        var plan = await PlanAsync(client, set, stop);
+        await PlanAsync(client, set, stop);
+        var moved = _check!.FindElsewhere(stored) is [_, ..] elsewhere ? $"{Describe(elsewhere)} " : "";
+        return $"{moved}This instance changes the set only when callbacks reach it. {why}";
+    }
 
-        // Its first request may schedule a task that needs a new queue. Such items belong to no set.
-        var additions = set with
+    /// <summary>The first request may schedule a task that needs a new queue. Such items belong to no set.</summary>
+    private async Task AddNewItemsAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
+        if (!_listens || set.Queues.Count + set.Calendars.Count == 0)
+            return;
+
+        var items = set with { Tasks = [], Prune = false };
+        var plan = await PlanAsync(client, items, stop);
+        var additions = items with
         {
-            Tasks = [],
             Queues = [.. set.Queues.Where(queue => IsNew("queue", queue.Name))],
             Calendars = [.. set.Calendars.Where(calendar => IsNew("calendar", calendar.Name))],
         };
-        if (_listens && additions.Queues.Count + additions.Calendars.Count > 0)
+        if (additions.Queues.Count + additions.Calendars.Count > 0)
             await client.ApplyAsync(additions, note: null, stop);
-
-        var moved = _check!.FindElsewhere(stored) is [_, ..] elsewhere ? $"{Describe(elsewhere)} " : "";
-        return $"{moved}This instance changes the set only when callbacks reach it. {why}";
 
         bool IsNew(string kind, string name) =>
             plan.Any(one => (one.Action, one.Kind, one.Name) == ("create", kind, name));
@@ -242,13 +269,30 @@ internal sealed class Declaration(
 
     private async Task<State> LookAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
-        if (!_isAccepted && await FindObstacleAsync(client, set, stop) is { } obstacle)
-            return new(HealthStatus.Degraded, $"The set {set.Name} is not declared. {obstacle}", AwaitsCallback: true);
+        State undeclared;
+        try
+        {
+            if (_isAccepted || await FindObstacleAsync(client, set, stop) is not { } obstacle)
+                return await CompareAsync(client, set, stop);
+            undeclared = Undeclared(obstacle) with { AwaitsCallback = true };
+        }
+        catch (XCronException unclear) when (!_isAccepted && unclear.Reason == "rename_unclear")
+        {
+            undeclared = Undeclared(unclear.Message);
+        }
 
+        await AddNewItemsAsync(client, set, stop);
+        return undeclared;
+
+        State Undeclared(string why) => new(HealthStatus.Degraded, $"The set {set.Name} is not declared. {why}");
+    }
+
+    private async Task<State> CompareAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
         var changes = await DeclareAsync(client, set, stop);
         if (_version is not null && await _version.MayRepairAsync(client, changes, stop))
         {
-            await client.ApplyAsync(set, _version.Note, stop);
+            await ApplyAsync(client, set, stop);
             log.Repaired(set.Name);
             changes = [];
         }
@@ -268,8 +312,7 @@ internal sealed class Declaration(
         }
         else if (_owesPrune)
         {
-            // A call of its own, because a leftover whose job is at work must not hold back the other tasks.
-            await client.ApplyAsync(set with { Prune = true, IsQuiet = true }, _version?.Note, stop);
+            await client.ApplyAsync(set with { IsQuiet = true }, _version?.Note, stop);
             _owesPrune = false;
         }
 

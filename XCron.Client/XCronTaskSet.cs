@@ -19,7 +19,8 @@ public sealed record XCronTaskSet
 
     /// <summary>
     /// Deletes the tasks of this set that are not listed, with their history. An older version of your application that
-    /// starts again also deletes the tasks that only the newer one lists.
+    /// starts again also deletes the tasks that only the newer one lists. A set without tasks is refused if it
+    /// would delete any.
     /// </summary>
     public bool Prune { get; init; }
 

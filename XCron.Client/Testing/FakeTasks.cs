@@ -78,6 +78,8 @@ internal sealed class FakeTasks(TaskFields fields)
         var pruned = _entries.Values.Where(entry => taskSet.Prune && entry.Set == taskSet.Name)
             .Select(static entry => entry.Task.Name).Except(taskSet.Tasks.Select(static task => task.Name))
             .Except(formerNames.Values).ToList();
+        if (taskSet.Tasks.Count == 0 && pruned.Count > 0)
+            throw new XCronException($"Prune would delete every task of {taskSet.Name}", Servers.Conflict, "conflict");
         changes.AddRange(pruned.Select(static name => new XCronChange("delete", "task", name, [])));
         if (taskSet.DryRun)
             return changes;
@@ -139,9 +141,15 @@ internal sealed class FakeTasks(TaskFields fields)
         foreach (var task in gained)
         {
             var alike = lost.FindAll(entry => IsAlike(entry, task));
-            if (alike is [var only] && gained.Count(other => IsAlike(only, other)) == 1)
+            if (alike is [{ IsPaused: false } only] && gained.Count(other => IsAlike(only, other)) == 1)
                 names[task.Name] = only.Task.Name;
-            else if (alike.Count > 0 && !taskSet.Prune && task.Schedule != XCronTask.ManualSchedule)
+        }
+
+        var doubtful = lost.FindAll(entry => !names.ContainsValue(entry.Task.Name)
+            && (entry.IsPaused || (!taskSet.Prune && entry.Task.Schedule != XCronTask.ManualSchedule)));
+        foreach (var task in gained.Where(task => !_entries.ContainsKey(names.GetValueOrDefault(task.Name, ""))))
+        {
+            if (doubtful.Exists(entry => HasSameRequest(entry, task)))
                 throw new XCronException($"{task.Name} needs RenamedFrom", Servers.Conflict, "rename_unclear");
         }
 
@@ -152,8 +160,13 @@ internal sealed class FakeTasks(TaskFields fields)
     {
         var given = fields.ToUpdate(task);
         return ScheduleFields.All(name => JsonNode.DeepEquals(known.Fields[name], given[name]))
-            && RequestFields.All(
-                name => JsonNode.DeepEquals(known.Fields["callback"]![name], given["callback"]![name]));
+            && HasSameRequest(known, task);
+    }
+
+    private bool HasSameRequest(Entry known, XCronTask task)
+    {
+        var given = fields.ToUpdate(task)["callback"]!;
+        return RequestFields.All(name => JsonNode.DeepEquals(known.Fields["callback"]![name], given[name]));
     }
 
     private bool IsSame(Entry known, XCronTask task) => JsonNode.DeepEquals(known.Fields, fields.ToUpdate(task));

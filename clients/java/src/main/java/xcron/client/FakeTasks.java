@@ -20,9 +20,10 @@ import java.util.stream.Stream;
 /** The tasks of a {@link FakeXCronClient}, with the server's rules for names and sets. */
 final class FakeTasks {
     /** The fields that say when a task runs, and what it sends. */
-    private static final List<String> TELLING_FIELDS = Arrays.asList(
-        "/format", "/timezone", "/calendar", "/working_days", "/max_runs", "/start_at", "/end_at", "/callback/url",
-        "/callback/method", "/callback/headers", "/callback/body", "/callback/text");
+    private static final List<String> SCHEDULE_FIELDS =
+        Arrays.asList("/format", "/timezone", "/calendar", "/working_days", "/max_runs", "/start_at", "/end_at");
+    private static final List<String> REQUEST_FIELDS =
+        Arrays.asList("/callback/url", "/callback/method", "/callback/headers", "/callback/body", "/callback/text");
 
     private final ObjectMapper mapper;
     private final Map<String, Entry> entries = new LinkedHashMap<>();
@@ -95,6 +96,10 @@ final class FakeTasks {
             }
             pruned.removeAll(Arrays.asList(task.getName(), formerNames.get(task.getName())));
         }
+        if (set.tasks.isEmpty() && !pruned.isEmpty()) {
+            String message = "prune would delete every task of " + set.name;
+            throw new XCronException(message, XCronException.CONFLICT, "conflict");
+        }
         pruned.forEach(name -> change.accept("delete", name));
         if (!set.dryRun) {
             pruned.forEach(entries::remove);
@@ -119,9 +124,16 @@ final class FakeTasks {
             .collect(Collectors.toList());
         for (XCronTask task : gained) {
             List<Entry> alike = lost.stream().filter(entry -> isAlike(entry, task)).collect(Collectors.toList());
-            if (alike.size() == 1 && gained.stream().filter(other -> isAlike(alike.get(0), other)).count() == 1) {
+            if (alike.size() == 1 && !alike.get(0).paused
+                && gained.stream().filter(other -> isAlike(alike.get(0), other)).count() == 1) {
                 names.put(task.getName(), alike.get(0).task.getName());
-            } else if (!alike.isEmpty() && !set.prune && !task.getSchedule().equals(Optional.of("@manual"))) {
+            }
+        }
+        lost.removeIf(entry -> names.containsValue(entry.task.getName())
+            || !entry.paused && (set.prune || entry.task.getSchedule().equals(Optional.of("@manual"))));
+        gained.removeIf(task -> entries.containsKey(names.get(task.getName())));
+        for (XCronTask task : gained) {
+            if (lost.stream().anyMatch(entry -> hasSame(REQUEST_FIELDS, entry, task))) {
                 throw new XCronException(task + " needs renamedFrom", XCronException.CONFLICT, "rename_unclear");
             }
         }
@@ -129,8 +141,12 @@ final class FakeTasks {
     }
 
     private boolean isAlike(Entry known, XCronTask task) {
+        return hasSame(SCHEDULE_FIELDS, known, task) && hasSame(REQUEST_FIELDS, known, task);
+    }
+
+    private boolean hasSame(List<String> fields, Entry known, XCronTask task) {
         ObjectNode given = fieldsOf(task);
-        return TELLING_FIELDS.stream().allMatch(field -> known.fields.at(field).equals(given.at(field)));
+        return fields.stream().allMatch(field -> known.fields.at(field).equals(given.at(field)));
     }
 
     private static String formerNameOf(XCronTask task) {

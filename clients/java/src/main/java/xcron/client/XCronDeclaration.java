@@ -20,7 +20,8 @@ import java.util.stream.Collectors;
  * an instance that declares the same. It also undoes the changes of another version when that version is gone.
  *
  * <p>It compares the set every 20 seconds, and warns about leftovers and about tasks that somebody has changed or
- * deleted. It does not undo what people have done, and it {@link XCronTaskSet.Builder#prune prunes} only once.
+ * deleted. It does not undo what people have done, and it {@link XCronTaskSet.Builder#prune prunes} only when it
+ * declares the set.
  */
 public final class XCronDeclaration implements AutoCloseable {
     private static final int MAX_NAMED_TASKS = 20;
@@ -63,7 +64,10 @@ public final class XCronDeclaration implements AutoCloseable {
     public enum Health {
         /** Nothing is known to be wrong. An outage of xcron leaves it so. */
         UP,
-        /** A test callback has not arrived, as is usual while a new instance starts behind a load balancer. */
+        /**
+         * A test callback has not arrived, as is usual while a new instance starts behind a load balancer. Or xcron
+         * cannot tell whether a task is renamed, and the tasks of an earlier start go on until a person decides.
+         */
         UNKNOWN,
         /** The set or a test callback was refused, or the tasks call another address. */
         DOWN
@@ -76,7 +80,6 @@ public final class XCronDeclaration implements AutoCloseable {
         if (set.dryRun) {
             throw new IllegalArgumentException("set " + set.name + " is a dry run; give it to XCronClient.apply");
         }
-        owesPrune = set.prune;
         check = client instanceof HttpXCronClient ? ((HttpXCronClient) client).checkOf(set) : null;
         thread = Threads.daemon("xcron-declaration-" + set.name, this::runLoop);
     }
@@ -140,6 +143,15 @@ public final class XCronDeclaration implements AutoCloseable {
             && !"concurrent_change".equals(((XCronException) failure).getReason());
     }
 
+    /** It depends on the stored tasks, so the same code can be right in one cluster and refused in the next. */
+    private static boolean isUnclearRename(Throwable failure) {
+        return failure instanceof XCronException && "rename_unclear".equals(((XCronException) failure).getReason());
+    }
+
+    private boolean mayBeOfPrune(XCronException refusal) {
+        return set.prune && refusal.getCode() == XCronException.CONFLICT && isRefusal(refusal);
+    }
+
     private static String listOf(List<String> items, String separator) {
         return items.stream().limit(MAX_NAMED_TASKS).collect(Collectors.joining(separator))
             + (items.size() > MAX_NAMED_TASKS ? " (and " + (items.size() - MAX_NAMED_TASKS) + " more)" : "");
@@ -172,12 +184,20 @@ public final class XCronDeclaration implements AutoCloseable {
 
     /** Returns whether a test callback has failed. */
     private boolean look() {
-        if (!isDeclared && isHeldBack()) {
-            return true;
+        try {
+            return !isDeclared && isHeldBack() || compare();
+        } catch (XCronException refusal) {
+            if (!isDeclared && isUnclearRename(refusal)) {
+                addNewItems(client.apply(set.with(Collections.emptyList()).prune(false).plan().build()).getChanges());
+            }
+            throw refusal;
         }
+    }
+
+    private boolean compare() {
         List<XCronChange> changes = isDeclared ? plan() : Collections.emptyList();
         if (version != null && version.mayRepair(changes, this::listSet)) {
-            declare(false);
+            declareAndPrune();
             Servers.LOG.warning("The set " + set.name + " is declared again, because the version that had changed it"
                 + " gets no callbacks any more.");
             changes = Collections.emptyList();
@@ -194,7 +214,7 @@ public final class XCronDeclaration implements AutoCloseable {
                 + ". If another version did that, this instance undoes it when that version is gone. To undo the change"
                 + " of a person, restart an instance.");
         } else if (!isDeclared || owesPrune) {
-            declareAndPrune(problems);
+            declareAndPrune().ifPresent(problems::add);
         }
         List<String> leftovers = status.leftovers;
         Health health = status.state == State.DECLARED ? status.health : Health.UP;
@@ -255,8 +275,19 @@ public final class XCronDeclaration implements AutoCloseable {
         return stored;
     }
 
+    /** Returns what an apply would create or update. Leftovers are reported apart. */
     private List<XCronChange> plan() {
-        return client.apply(set.with(set.tasks).plan().build()).getChanges();
+        XCronApplied plan;
+        try {
+            plan = client.apply(set.with(set.tasks).plan().build());
+        } catch (XCronException refusal) {
+            if (!mayBeOfPrune(refusal)) {
+                throw refusal;
+            }
+            plan = client.apply(set.with(set.tasks).prune(false).plan().build());
+        }
+        return plan.getChanges().stream().filter(change -> !"delete".equals(change.getAction()))
+            .collect(Collectors.toList());
     }
 
     private List<String> leftoversIn(List<XCronStoredTask> stored) {
@@ -266,17 +297,22 @@ public final class XCronDeclaration implements AutoCloseable {
             .sorted().collect(Collectors.toList()));
     }
 
-    /** A leftover whose job is at work cannot be deleted. That must not keep the other tasks from being declared. */
-    private void declareAndPrune(List<String> problems) {
+    /**
+     * A leftover whose job is at work cannot be deleted. That must not keep the other tasks from being declared, so it
+     * is only returned as a problem.
+     */
+    private Optional<String> declareAndPrune() {
         try {
-            declare(owesPrune);
+            declare(set.prune);
             owesPrune = false;
+            return Optional.empty();
         } catch (XCronException refusal) {
-            if (!owesPrune || refusal.getCode() != XCronException.CONFLICT || !isRefusal(refusal)) {
+            if (!mayBeOfPrune(refusal)) {
                 throw refusal;
             }
             declare(false);
-            problems.add("The leftovers cannot be pruned yet: " + refusal.getMessage());
+            owesPrune = true;
+            return Optional.of("The leftovers cannot be pruned yet: " + refusal.getMessage());
         }
     }
 
@@ -296,8 +332,9 @@ public final class XCronDeclaration implements AutoCloseable {
             String problem = isRefusal(failure) ? "The set cannot be checked: " + why : status.problem;
             publish(new Status(State.DECLARED, status.health, problem, status.leftovers));
         } else if (closed.getCount() > 0) {
+            Health ifRefused = isUnclearRename(failure) ? Health.UNKNOWN : Health.DOWN;
             publish(isRefusal(failure)
-                ? new Status(State.REFUSED, Health.DOWN, why, status.leftovers)
+                ? new Status(State.REFUSED, ifRefused, why, status.leftovers)
                 : new Status(State.PENDING, Health.UP, why, status.leftovers));
         }
     }

@@ -88,7 +88,8 @@ public final class XCronTaskSet {
 
         /**
          * Whether to delete the tasks of this set that are not listed, with their history. An older version of your
-         * application that starts again also deletes the tasks that only the newer one lists.
+         * application that starts again also deletes the tasks that only the newer one lists. A set without tasks is
+         * refused if it would delete any.
          */
         public Builder prune(boolean value) {
             prune = value;
@@ -123,7 +124,7 @@ public final class XCronTaskSet {
         /** Makes it a dry run whose warnings are not logged. */
         Builder plan() {
             quiet = true;
-            return prune(false).dryRun(true);
+            return dryRun(true);
         }
 
         /** Returns the set. */

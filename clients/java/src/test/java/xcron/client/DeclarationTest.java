@@ -141,6 +141,29 @@ public class DeclarationTest {
     }
 
     @Test
+    public void anUnclearRenameIsNotDownAndEndsWhenAPersonDecides() throws Exception {
+        fake.apply(XCronTaskSet.named("shop").task(XCronTask.cron("old", "@hourly", "/new").build()).build());
+
+        XCronDeclaration declaration = start(setOf("new"));
+        awaitProblem(declaration, "needs renamedFrom");
+        assertEquals(XCronDeclaration.Health.UNKNOWN, declaration.getHealth());
+        assertEquals(Collections.singleton("old"), fake.getTasks().keySet());
+        fake.delete("old");
+
+        assertEquals(XCronDeclaration.Health.UP, awaitDeclared(declaration).getHealth());
+        assertEquals(Collections.singleton("new"), fake.getTasks().keySet());
+    }
+
+    @Test
+    public void anApplicationWithoutTasksPrunesNothing() throws Exception {
+        fake.apply(setOf("old").build());
+
+        awaitProblem(start(XCronTaskSet.named("shop").prune(true)), "would delete every task");
+
+        assertEquals(Collections.singleton("old"), fake.getTasks().keySet());
+    }
+
+    @Test
     public void mustReportWithOkStatusStaysRefused() throws Exception {
         server = refusingMustReport(new XCronException("not with ok_status", 1000, "invalid_request"));
 

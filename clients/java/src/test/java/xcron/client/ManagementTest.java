@@ -155,6 +155,16 @@ public class ManagementTest {
             XCronTaskSet two =
                 XCronTaskSet.named("alike").task(cron("alike/c").build()).task(cron("alike/d").build()).build();
             assertEquals("rename_unclear", assertThrows(XCronException.class, () -> either.apply(two)).getReason());
+
+            XCronTaskSet.Builder moved =
+                XCronTaskSet.named("alike").task(XCronTask.cron("alike/c", "7 7 7 7 *", "/a").build());
+            assertEquals("rename_unclear", reasonOfApply(either, moved));
+            assertEquals("conflict", reasonOfApply(either, XCronTaskSet.named("alike").prune(true)));
+            either.pause("alike/b");
+            assertEquals(
+                "rename_unclear",
+                reasonOfApply(either, XCronTaskSet.named("alike").prune(true).task(cron("alike/c").build())));
+            assertEquals(id, either.query("alike/b").get().getId());
         }
     }
 
@@ -235,7 +245,8 @@ public class ManagementTest {
         assertTrue(message, message.contains("set/x: ") && message.contains("set/y: "));
         XCronCalendar stored = client.listCalendars().get(0);
         assertEquals("[MONDAY] [2030-01-07] []", stored.getWeekdays() + " " + stored.getOff() + " " + stored.getOn());
-        assertEquals(2, client.apply(XCronTaskSet.named("set").prune(true).build()).getChanges().size());
+        XCronTaskSet rest = XCronTaskSet.named("set").prune(true).task(XCronTask.manual("set/z", "/z").build()).build();
+        assertEquals(3, client.apply(rest).getChanges().size());
         client.setCalendar(stored);
         client.deleteCalendar("set/c");
         assertEquals(0, client.listCalendars().size());
@@ -371,5 +382,9 @@ public class ManagementTest {
     private static XCronStoredRun await(XCronRunFilter.Builder filter, Predicate<XCronStoredRun> matches)
         throws Exception {
         return Await.value("a run", () -> client.listRuns(filter.build()).filter(matches).findFirst());
+    }
+
+    private static String reasonOfApply(XCronClient either, XCronTaskSet.Builder set) {
+        return assertThrows(XCronException.class, () -> either.apply(set.build())).getReason();
     }
 }

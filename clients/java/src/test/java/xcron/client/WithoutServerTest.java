@@ -196,12 +196,13 @@ public class WithoutServerTest {
         fake.schedule(TASK);
         fake.apply(XCronTaskSet.named("set").task(XCronTask.cron("a", "@daily", "/a").build()).build());
 
-        XCronApplied applied = fake.apply(XCronTaskSet.named("set").prune(true).build());
+        XCronApplied applied =
+            fake.apply(XCronTaskSet.named("set").prune(true).task(XCronTask.manual("b", "/b").build()).build());
         fake.failWith(new XCronException("no server", 0, null));
 
-        assertEquals("delete", applied.getChanges().get(0).getAction());
+        assertEquals("delete", applied.getChanges().get(1).getAction());
         assertThrows(XCronException.class, () -> fake.delete("order/1"));
-        assertEquals(Collections.singleton("order/1"), fake.getTasks().keySet());
+        assertEquals("[order/1, b]", fake.getTasks().keySet().toString());
     }
 
     @Test

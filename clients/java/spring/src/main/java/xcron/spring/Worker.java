@@ -156,7 +156,7 @@ final class Worker
         }
     }
 
-    /** A program without jobs can declare tasks that call others. If it has none, a prune would delete a whole set. */
+    /** A program without jobs can declare tasks that call others. If it has none, it has nothing to declare. */
     private boolean needsNoServer() {
         return handlers.isEmpty() && !WebServers.isMocked(context) && jobs.hasOtherItems();
     }
