@@ -66,6 +66,12 @@ public sealed class RaftDirectory : IDisposable
     }
 
     /// <summary>
+    /// Whether a directory may have the data of a cluster's node. This only reads, and needs no lock. It is also true
+    /// if only a start can tell, as with files that are damaged or cannot be read.
+    /// </summary>
+    public static bool MayHaveData(string path) => IdentityFile.MayBeFormed(path);
+
+    /// <summary>
     /// Converts a directory of version 0.1 including its commands and snapshots, and does nothing with any other. Call
     /// this before each <see cref="Open"/> and <see cref="RaftRecovery.Open"/> if your state machine can no longer read
     /// what it wrote then. It survives a crash at any point, and throws like <see cref="Open"/>.

@@ -59,6 +59,33 @@ internal sealed class StartRulesTests : IDisposable
         Assert.That(_files.Load(), Is.InstanceOf<ConfigurationOutcome.Run>());
     }
 
+    [TestCase("")]
+    [TestCase("raft_dir = 'data'")]
+    public void Another_working_directory_begins_no_empty_node_unless_that_is_asked_for(string file)
+    {
+        var beside = Path.Join(_files.WorkingDirectory, "etc", "data");
+        string[] start = ["--conf", "etc/xcron.toml"];
+        Directory.CreateDirectory(beside);
+        _files.WithFile(file, "etc/xcron.toml").WithFile("of another program", "etc/data/notes.txt");
+        Assert.That(_files.Load(start), Is.InstanceOf<ConfigurationOutcome.Run>());
+
+        Form(beside);
+        Directory.CreateDirectory(Data);
+
+        Assert.That(_files.Error(start), Does.Contain($"raft_dir to {beside}.").And.Contain($"raft_dir to {Data}."));
+        Assert.That(_files.Error([.. start, "--check-conf"]), Is.EqualTo(_files.Error(start)));
+        Assert.That(_files.Options([.. start, "--raft_dir", beside]).RaftDir, Is.EqualTo(beside));
+        Assert.That(_files.Options([.. start, "--raft_dir", Data]).RaftDir, Is.EqualTo(Data));
+        Form(Data);
+        Assert.That(_files.Options(start).RaftDir, Does.StartWith(Data));
+
+        static void Form(string path)
+        {
+            using var node = RaftDirectory.Open(path);
+            node.Form(new Membership(Guid.NewGuid(), [new Member(node.NodeId, "10.0.0.1:8899")]));
+        }
+    }
+
     [Test]
     public void An_address_that_the_machine_does_not_have_is_refused()
     {

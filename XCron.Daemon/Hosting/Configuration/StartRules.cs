@@ -1,3 +1,4 @@
+using XCron.Raft;
 using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;
@@ -10,7 +11,7 @@ internal static class StartRules
 {
     /// <summary>Returns a sentence for each thing that would stop the start.</summary>
     public static IEnumerable<string> Broken(ConfigurationOutcome.Run run) =>
-        [.. OfAddress(run), .. OfDirectory(run), .. OfLocalKey(run), .. OfCluster(run)];
+        [.. OfAddress(run), .. OfDirectory(run), .. OfDataBesideFile(run), .. OfLocalKey(run), .. OfCluster(run)];
 
     private static IEnumerable<string> OfAddress(ConfigurationOutcome.Run run)
     {
@@ -34,6 +35,26 @@ internal static class StartRules
             yield return $"{start}, but {existing} is a file; must be a folder.";
         else if (!run.Environment.MayWriteIn(existing))
             yield return $"{start}, but {existing} is not writable. {DeniedAccess.AdviceForDirectory(directory)}";
+    }
+
+    /// <summary>From another working directory, the same file would begin an empty node that looks healthy.</summary>
+    private static IEnumerable<string> OfDataBesideFile(ConfigurationOutcome.Run run)
+    {
+        if (run.File.Name is not { } name)
+            yield break;
+
+        // With an absolute raft_dir, both places are the same.
+        var given = run.Values.Get(RaftDir);
+        var folder = Path.GetDirectoryName(Path.GetFullPath(name, run.Environment.WorkingDirectory))!;
+        var beside = Path.TrimEndingDirectorySeparator(Path.GetFullPath(given, folder));
+        var here = Path.TrimEndingDirectorySeparator(run.Options.RaftDir);
+        if (RaftDirectory.MayHaveData(beside) && !RaftDirectory.MayHaveData(here))
+        {
+            yield return $"{run.Values.WhereFirst(RaftDir)}: raft_dir is {ValueMistakes.Quote(given)}, which is {here} "
+                + $"from this working directory. That has no data, but {beside} beside the configuration file has. To "
+                + $"use that data, start xcron in {folder}, or set raft_dir to {beside}. To begin an empty node, set "
+                + $"raft_dir to {here}.";
+        }
     }
 
     /// <summary>The start deletes this file and writes it anew, after it has created raft_dir.</summary>
