@@ -1,4 +1,5 @@
 using XCron.Daemon.Cli;
+using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
 
@@ -80,6 +81,26 @@ internal sealed class QuestionTests : SharedNode
         Assert.That(outcome.Exit, Is.EqualTo(ExitCode.Failed));
         Assert.That(outcome.Errors, Does.Contain("the cluster has changed"));
         Assert.That((await CallAsync("queryTask?name=apply/a")).GetProperty("title").GetString(), Is.EqualTo("edited"));
+    }
+
+    [Test]
+    public async Task A_second_run_today_is_named_while_a_no_still_prevents_it(
+        [Values("update", "apply", "create")] string verb)
+    {
+        var name = $"twice/{verb}";
+        var (_, zone) = await TodaysRun.CreateAsync(name, $"{Node.HttpAddress}/x", Node.CallAsync);
+        var task = TaskOf(name, TodaysRun.Evening, $"\"timezone\": \"{zone}\",");
+        string[] arguments = verb switch
+        {
+            "update" => [name, "--schedule", TodaysRun.Evening],
+            "apply" => [Save("twice.json", $$"""{"set": "{{name}}", "tasks": [{{task}}]}""")],
+            _ => [name, TodaysRun.Evening, $"{Node.HttpAddress}/x", "--timezone", zone, "--replace"],
+        };
+
+        var outcome = await (Shell with { Width = 500, Input = "n\n" }).RunAsync([verb, .. arguments]);
+
+        Assert.That(outcome.Errors, Does.Contain("runs a second time").And.Contain("not confirmed"));
+        Assert.That($"{await CallAsync($"queryTask?name={name}")}", Does.Not.Contain(TodaysRun.Evening));
     }
 
     [Test]

@@ -93,6 +93,29 @@ internal sealed class ChangeWarningsTests
         Assert.That(WarningsOf(updated), Does.Match(warning.Contains("a second time") ? "^$" : warning));
     }
 
+    [TestCase("updateTask")]
+    [TestCase("createTask")]
+    [TestCase("apply")]
+    public async Task A_dry_run_warns_that_a_later_hour_runs_a_plain_daily_task_twice(string call)
+    {
+        const string Utc = "\"timezone\": \"UTC\"";
+        const string DryRun = "\"dry_run\": true";
+        using var world = new JobWorld();
+        await world.ApplyAsync("", Item("job", "0 9 * * *", Utc));
+        await world.PassHoursAsync(2);
+
+        var plan = await world.DoAsync(call, call switch
+        {
+            "updateTask" => $$"""{"name": "job", "format": "0 11 * * *", {{DryRun}} }""",
+            "createTask" => JobWorld.TaskOf("job", "0 11 * * *", $"{Utc}, {DryRun}, \"if_exists\": \"replace\""),
+            _ => Request(DryRun, Item("job", "0 11 * * *", Utc)),
+        });
+        await world.PassHoursAsync(2);
+
+        Assert.That(WarningsOf(plan), Does.Contain("a second time on 2027-01-15, at 2027-01-15 11:00:00"));
+        Assert.That(world.DaysOf(), Is.EqualTo("0"));
+    }
+
     [Test]
     public async Task A_follower_that_gets_a_schedule_names_the_runs_that_it_will_still_send()
     {

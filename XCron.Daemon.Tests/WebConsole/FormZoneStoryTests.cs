@@ -139,7 +139,8 @@ internal sealed partial class FormZoneStoryTests() : StoryFixture(HttpStatusCode
         await Tab.Page.GetByLabel(stored).CheckAsync();
         await Tab.Page.Locator("#title").FillAsync("New");
         var request = await Tab.Page.RunAndWaitForRequestAsync(
-            () => Tab.ClickAsync("Save"), static sent => sent.PostData?.Contains("if_revision") == true);
+            () => Tab.ClickAsync("Save"),
+            static sent => sent.PostData is { } body && body.Contains("if_revision") && !body.Contains("dry_run"));
 
         var fields = JsonElement.Parse(request.PostData!).EnumerateObject().Select(static field => field.Name);
         Assert.That(fields, Is.EquivalentTo(["task_id", "if_revision", "title"]));

@@ -248,6 +248,71 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
     }
 
     [Test]
+    public async Task A_form_names_a_second_run_today_before_it_saves()
+    {
+        var (id, _) = await TodaysRun.CreateAsync("daily", Receiver.Url, (call, body) =>
+            body is null ? Server.GetAsync($"/xcron/{call}") : Server.PostAsync($"/xcron/{call}", body));
+        await Tab.GoToAsync($"/tasks/{id}/edit");
+        await Tab.Page.Locator("#format").FillAsync(TodaysRun.Evening);
+
+        await Tab.ClickAsync("Save");
+        await Expect(Dialog).ToContainTextAsync("runs a second time");
+        Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
+        await Dialog.GetByText("Cancel").ClickAsync();
+        Assert.That($"{await DataAsync("queryTask?name=daily")}", Does.Not.Contain(TodaysRun.Evening));
+        await Tab.ClickAndConfirmAsync("Save", "runs a second time");
+        await Tab.Page.Locator("#summary").WaitForAsync();
+
+        Assert.That($"{await DataAsync("queryTask?name=daily")}", Does.Contain(TodaysRun.Evening));
+    }
+
+    [Test]
+    public async Task A_calendar_keeps_a_holiday_that_somebody_adds_before_it_is_saved([Values] bool isAtLastMoment)
+    {
+        Tab.ExpectedError = isAtLastMoment ? "409" : null;
+        await SetHolidayAsync("2097-01-01");
+        await CreateAsync("job", 1, "@daily", """ "calendar": "cn" """);
+        await Tab.GoToAsync("/calendars");
+        await Tab.Page.GetByLabel("Load days from files").SetInputFilesAsync(
+            new FilePayload { Name = "ours.txt", MimeType = "text/plain", Buffer = "2097-10-03"u8.ToArray() });
+        await Tab.ClickAsync("Save");
+        await Dialog.WaitForAsync();
+
+        var writes = 0;
+        await Tab.Page.RouteAsync("**/xcron/apply", async route =>
+        {
+            if (isAtLastMoment && !route.Request.PostData!.Contains("dry_run") && ++writes == 1)
+                await SetHolidayAsync("2097-10-02");
+            await route.ContinueAsync();
+        });
+        if (!isAtLastMoment)
+            await SetHolidayAsync("2097-10-02");
+        await Tab.ConfirmAsync("Change the calendar cn?");
+        await Tab.SeesAsync("Somebody has changed this calendar");
+        await Tab.ClickAndConfirmAsync("Save", "Change the calendar cn?");
+        await Tab.SeesAsync("Saved cn");
+
+        var calendar = (await DataAsync("listCalendars")).GetProperty("calendars")[0];
+        Assert.That($"{calendar.GetProperty("off")}", Is.EqualTo("""["2097-10-02","2097-10-03"]"""));
+    }
+
+    [Test]
+    public async Task A_calendar_that_gets_a_holiday_while_the_question_is_open_is_not_deleted()
+    {
+        await SetHolidayAsync("2097-01-01");
+        await Tab.GoToAsync("/calendars");
+        await Tab.ClickAsync("Delete");
+        await Dialog.WaitForAsync();
+
+        await SetHolidayAsync("2097-10-02");
+        await Tab.ConfirmAsync("This deletes its days");
+        await Tab.SeesAsync("so it was not deleted");
+        Assert.That($"{await DataAsync("listCalendars")}", Does.Contain("2097-10-02"));
+        await Tab.ClickAndConfirmAsync("Delete", "This deletes its days");
+        await Tab.SeesAsync("No calendars yet");
+    }
+
+    [Test]
     public async Task A_new_queue_does_not_replace_one_that_exists_and_typed_work_is_left_only_after_a_question()
     {
         await Server.PostAsync("/xcron/setQueue", """{"name": "bank", "max_concurrent": 2}""");
@@ -307,6 +372,9 @@ internal sealed class PlannedActionTests() : StoryFixture(HttpStatusCode.Interna
         await Tab.Page.Locator("#tasks thead input").CheckAsync();
         await Tab.ClickAsync("Select all that match");
     }
+
+    private async Task SetHolidayAsync(string date) =>
+        await Server.PostAsync("/xcron/setCalendar", $$"""{"name": "cn", "off": ["{{date}}"]}""");
 
     private async Task SlowDownAsync(string call) => await Tab.Page.RouteAsync($"**/xcron/{call}", async route =>
     {

@@ -53,8 +53,13 @@ internal static class CreateTaskCommand
         if (cli.IsDryRun)
             return await TryAsync(cli, $"{request[..^1]},\"dry_run\":true}}", isPeriodic: type == 1);
 
-        var reply = await cli.Api.SendAsync<CreateResponse>(
-            ApiRequest.Post("createTask", Encoding.UTF8.GetBytes(request), isRepeatable: !cli.Get(Replace)));
+        // A replace can run a day twice, so a person reads its warnings while there is time to say no.
+        var create = ApiRequest.Post("createTask", Encoding.UTF8.GetBytes(request), isRepeatable: !cli.Get(Replace));
+        var mayAsk = cli.Get(Replace) && type == 1 && cli.Asks && cli.Terminal.CanAsk;
+        if (mayAsk && (await cli.Api.PlanAsync<CreateResponse>(create)).Data is { Replaced: true, Warnings: not null })
+            await cli.ConfirmAsync($"Replace {cli.Get(Name)}?");
+
+        var reply = await cli.Api.SendAsync<CreateResponse>(create);
         var task = $"{cli.Get(Name)} ({reply.Data.TaskId})";
         var sentence = reply.Data switch
         {

@@ -1,9 +1,9 @@
 // Calendars: which days are working days. A year at a glance; changes count when they are saved.
 
-import { may, post, Question } from '../core/api.js';
+import { ApiError, get, may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { day, now, number, text } from '../core/language.js';
-import { confirmLoss, say } from '../core/notices.js';
+import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { redraw } from '../core/router.js';
 import { toWallTime } from '../core/zones.js';
 import { attempt, firstOf } from '../parts/actions.js';
@@ -15,6 +15,9 @@ import { words } from '../texts/calendars.js';
 
 /** The alert for a calendar that ends begins so many days before. */
 const WarningDays = 21;
+
+/** apply needs the name of a set. It has no effect on calendars. */
+const AnySet = 'calendar-edit';
 
 const AMonday = '2024-01-01';
 
@@ -63,21 +66,29 @@ export function open() {
   /** @param {Draft} draft */
   const save = async draft => {
     const { request, stored } = draft;
-    if (!stored.name && question.data?.calendars.some(({ name }) => name === request.name)) {
-      throw mistakeAt('calendar_name', words.taken(request.name));
+    const { effect, warnings } = await post('setCalendar', { ...request, dry_run: true });
+    if (stored.tasks > 0 && effect && !await confirmSave(draft, effect)) return;
+    try {
+      await replace(stored, request);
+    } finally {
+      await question.ask();
     }
-    if (stored.tasks > 0 && !await confirmSave(draft, request)) return;
-    const { warnings } = await post('setCalendar', request);
-    await question.ask();
     drafts.delete(stored.name);
     choose(request.name);
     say(warnings?.join(' ') ?? words.saved(request.name), { kind: warnings ? 'warning' : '' });
   };
 
-  /** @param {string} name */
-  const remove = async name => {
+  /** @param {Calendar} stored */
+  const remove = async stored => {
+    const { name } = stored;
     const asked = { title: text.remove.title(name), loss: words.loss, action: text.action.remove };
-    if (!await confirmLoss(asked) || !await attempt('deleteCalendar', { name })) return;
+    if (!await confirmLoss(asked)) return;
+    if (daysOf(await find(name)) !== daysOf(stored)) {
+      await question.ask();
+      say(words.notRemoved, { kind: 'error' });
+      return;
+    }
+    if (!await attempt('deleteCalendar', { name })) return;
     await question.ask();
     drafts.delete(name);
     choose(null);
@@ -197,7 +208,7 @@ export function open() {
       return save(draft);
     });
     return h('form', { key: `editor ${stored.name}`, class: 'editor', novalidate: true, onsubmit: submit },
-      stored.name && drawUse(stored, () => remove(stored.name)),
+      stored.name && drawUse(stored, () => remove(stored).catch(sayFailure)),
       drawSettings(draft),
       drawYear(draft),
       (draft.hasChanges || !stored.name || problem) && h('div', { key: 'save', class: 'selection' },
@@ -236,14 +247,39 @@ export function open() {
   };
 }
 
-/** Shows the changed days and the runs that they change. @param {Draft} draft @param {Draft['request']} request */
-async function confirmSave(draft, request) {
+/** @param {string} name @returns {Promise<Calendar | undefined>} */
+async function find(name) {
+  /** @type {Answers['listCalendars']} */
+  const { calendars } = await get('listCalendars');
+  return calendars.find(calendar => calendar.name === name);
+}
+
+/** @param {Calendar} [calendar] */
+const daysOf = calendar => JSON.stringify([calendar?.weekdays, calendar?.off, calendar?.on, calendar?.through]);
+
+/**
+ * setCalendar would replace whatever is there. An apply with the plan of its dry run is refused if the calendar has
+ * changed since that dry run, and the comparison covers the time before it.
+ * @param {Calendar} stored What the request was made from. @param {Draft['request']} request
+ */
+async function replace(stored, request) {
+  const body = { set: AnySet, calendars: [request] };
+  const { plan } = await post('apply', { ...body, dry_run: true });
+  const present = await find(request.name);
+  if (!stored.name && present) throw mistakeAt('calendar_name', words.taken(request.name));
+  if (stored.name && daysOf(present) !== daysOf(stored)) throw new Error(words.changedMeanwhile);
+  try {
+    if (plan) await post('apply', { ...body, plan });
+  } catch (failure) {
+    const isOutdated = failure instanceof ApiError && failure.reason === 'concurrent_change';
+    throw isOutdated ? new Error(words.changedMeanwhile, { cause: failure }) : failure;
+  }
+}
+
+/** Shows the changed days and the runs that they change. @param {Draft} draft @param {CalendarEffect} effect */
+function confirmSave(draft, effect) {
   const { stored, changed } = draft;
   const days = firstOf(changed.map(date => `${longDate(date)}: ${draft.isWorking(date) ? words.working : words.off}`));
-  const { effect } = await post('setCalendar', { ...request, dry_run: true });
-
-  // The calendar was deleted meanwhile, so no task uses it.
-  if (!effect) return true;
   const runs = describeEffect(effect);
   return confirmLoss({ title: words.saveTitle(stored.name), subject: days, ...runs, action: text.action.save });
 }

@@ -116,7 +116,8 @@ class Editor {
       // The zone of the chain may not be known yet.
       if (this.values.kind === 'after') await this.schedule.explain();
       const answer = await (this.id ? this.#update() : this.#create());
-      if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
+      if (!answer) return;
+      if (answer.warnings?.length) say(answer.warnings.join(' '), { kind: 'warning' });
       this.hasDraft = false;
       await navigate(`/tasks/${this.id ?? answer.task_id}`);
     } catch (failure) {
@@ -138,10 +139,19 @@ class Editor {
     }
   }
 
-  /** After another person's edit, the form takes over their changes, and says so before anything is saved. */
+  /**
+   * Asks first if the change has warnings, such as a second run today. After another person's edit, the form takes over
+   * their changes, and says so before anything is saved. @returns Nothing if the reader has said no.
+   */
   async #update() {
     try {
-      return await post('updateTask', { ...this.#request().body, if_revision: this.#stored?.revision });
+      const body = { ...this.#request().body, if_revision: this.#stored?.revision };
+      /** @type {{ warnings?: string[] }} */
+      const { warnings: lines = [] } = await post('updateTask', { ...body, dry_run: true });
+      const question = { title: words.saveTitle, loss: words.hasWarnings, lines, action: text.action.save };
+      if (lines.length > 0 && !await confirmLoss(question)) return undefined;
+      const answer = await post('updateTask', body);
+      return { ...answer, warnings: answer.warnings?.filter((/** @type {string} */ one) => !lines.includes(one)) };
     } catch (failure) {
       if (!(failure instanceof ApiError) || failure.reason !== 'concurrent_change') throw failure;
       const before = this.#saved;

@@ -37,6 +37,9 @@ const english = {
   ignored: 'Days after the end do not count. Change “Known through”.',
   discard: 'Discard',
   taken: (name = '') => `There is already a calendar ${name}.`,
+  changedMeanwhile: 'Somebody has changed this calendar meanwhile. The page now has those changes and yours. '
+    + 'Check it, and save again.',
+  notRemoved: 'Somebody has changed this calendar meanwhile, so it was not deleted.',
   saveTitle: (name = '') => `Change the calendar ${name}?`,
   affected: (count = '') => `This changes the runs of ${count} ${count === '1' ? 'task' : 'tasks'}.`,
   unaffected: 'No coming run changes.',
@@ -86,6 +89,8 @@ const chinese = {
   ignored: '有效期之后的日期不起作用，请修改“有效期至”。',
   discard: '放弃修改',
   taken: name => `已经有名为 ${name} 的日历。`,
+  changedMeanwhile: '其他人刚刚修改了这个日历。页面现在同时包含那些修改和你的修改，请检查后再次保存。',
+  notRemoved: '其他人刚刚修改了这个日历，因此没有删除它。',
   saveTitle: name => `修改日历 ${name}？`,
   affected: count => `${count} 个任务的执行会改变。`,
   unaffected: '之后的执行都不会改变。',

@@ -6,6 +6,8 @@ const english = {
   title: 'New task',
   change: 'Edit task',
   notLoaded: 'This task could not be loaded.',
+  saveTitle: 'Save this change?',
+  hasWarnings: 'Nothing is saved yet. Read this first:',
   editedMeanwhile: (/** @type {string[]} */ labels) =>
     `The task has changed since you opened it${labels.length > 0 ? `: ${labels.join(', ')}` : ''}. `
     + 'The form now has those changes and yours. Check it, and save again.',
@@ -77,6 +79,8 @@ const chinese = {
   title: '新建任务',
   change: '编辑任务',
   notLoaded: '无法加载这个任务。',
+  saveTitle: '保存这次修改？',
+  hasWarnings: '尚未保存，请先阅读：',
   editedMeanwhile: labels => `任务在你打开表单之后已被修改${labels.length > 0 ? `：${labels.join('、')}` : ''}。`
     + '表单现在同时包含那些修改和你的修改，请检查后再次保存。',
   when: '何时执行',
