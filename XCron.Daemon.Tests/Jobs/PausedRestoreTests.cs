@@ -177,7 +177,7 @@ internal sealed class PausedRestoreTests : IDisposable
 
     [TestCase(100, "paused")]
     [TestCase(300, "scheduled")]
-    public async Task The_pause_of_a_person_outlasts_the_resume_unless_its_end_has_passed(int seconds, string state)
+    public async Task The_pause_of_a_person_outlasts_the_resume_and_ends_at_its_end(int seconds, string state)
     {
         await _old.CreateAsync("job", "@every 1h");
         await _old.OnJobAsync("pauseTask", $"\"until\": {At(200)}");
@@ -187,7 +187,9 @@ internal sealed class PausedRestoreTests : IDisposable
         await _new.DoAsync("changeTasks", """{"action": "resume", "paused_by": "restore"}""");
 
         Assert.That(await _new.StateAsync("job"), Is.EqualTo(state));
-        Assert.That($"{result}".Contains("It stays paused after that"), Is.EqualTo(state == "paused"));
+        Assert.That($"{result}".Contains("it resumes by itself then"), Is.EqualTo(state == "paused"));
+        await _new.RestartAsync(downSeconds: 3600);
+        Assert.That((await _new.StateAsync("job"), _new.Calls.Count), Is.EqualTo(("scheduled", 1)));
     }
 
     public void Dispose()

@@ -10,7 +10,9 @@ internal sealed record PlanPreview
     public const string OfPlan = "Only for a dry run. Send it with the same request, to do only what it has counted.";
     public const string OfPreview = "Only for a dry run: what a person should see before the real call.";
 
-    [Description("The first 200 of the runs that the call would send, dismiss or leave out.")]
+    [Description(
+        "The first 200 of the runs that the call would send, dismiss or leave out. For a resume after a restore: of "
+        + "those that may have been sent since the backup.")]
     public required IReadOnlyList<PlannedRun> Runs { get; init; }
 
     [Description("Sentences about what follows, such as the next steps of a chain and the runs that are blocked.")]

@@ -223,6 +223,12 @@ internal sealed record ActionFilter
     [Description("It is failed if their last run has failed.")]
     public string? LastRun { get; init; }
 
+    [Description("Who has paused them, such as restore.")]
+    public string? PausedBy { get; init; }
+
+    [Description("It is 1 if they are periodic.")]
+    public int Type { get; init; }
+
     [Description("Their ids.")]
     public IReadOnlyList<string>? TaskIds { get; init; }
 

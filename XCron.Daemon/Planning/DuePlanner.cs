@@ -64,7 +64,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
             _ => throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know."),
         };
 
-        if (record.Skips(claim.ScheduledMs))
+        if (record.SkipsDue(claim.ScheduledMs))
             return SkipUpTo(claim, record, due, claim.ScheduledMs, SkipReason.Dismissed, nowMs);
 
         // The chosen time may have run early, while the clock was ahead. Then only the times before it are skipped.

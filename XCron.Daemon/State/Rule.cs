@@ -311,4 +311,16 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A run that ends while it waits for a retry stores how long it has waited.</summary>
     public static Rule StoredWaits => new(ClusterVersion.V012);
+
+    /// <summary>
+    /// A pause of a paused task keeps the first author and note, and the later end. Before, it replaced a pause that
+    /// had an end.
+    /// </summary>
+    public static Rule PausesAreKept => new(ClusterVersion.V012);
+
+    /// <summary>retry.for does not run out in a paused queue, and counts anew from the resume.</summary>
+    public static Rule QueuesStopRetryTime => new(ClusterVersion.V012);
+
+    /// <summary>A due time that waits for a resume can be dismissed, also in a task without a ledger.</summary>
+    public static Rule WaitingTimesAreDismissed => new(ClusterVersion.V012);
 }

@@ -10,6 +10,7 @@ internal static partial class CommandLines
 {
     public const string ResumeRestored = "xcron resume --paused-by restore --type periodic";
     public const string ResumeAllRestored = "xcron resume --paused-by restore";
+    public const string DismissRestored = "xcron dismiss --paused-by restore --type periodic";
     public const string ListRestored = "xcron list --paused-by restore";
 
     /// <summary>Returns the name, or the id if the command line, a shell or a chat could misread the name.</summary>

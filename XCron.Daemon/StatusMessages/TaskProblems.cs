@@ -273,9 +273,9 @@ internal static class TaskProblems
             CommandLines.ListRestored)
         : Say("Tasks are still paused by a restore", "恢复备份之后，有任务仍处于暂停", NamesOf(found)).Advise(
             NextActions.Resume,
-            "Dismiss the runs that succeeded since the backup. Then resume all periodic tasks. One-time tasks stay "
-                + "paused.",
-            "请先忽略备份之后已成功的执行，再恢复所有周期任务。一次性任务会保持暂停。",
+            "Resume all periodic tasks. The resume first lists the runs that may have been sent since the backup: "
+                + "dismiss those that succeeded. One-time tasks stay paused.",
+            "请恢复所有周期任务。恢复之前会先列出备份之后可能已经发送的执行，请忽略其中已成功的。一次性任务会保持暂停。",
             CommandLines.ResumeRestored);
 
     private static Message WordsOfCalendar(Finding found, Zone zone)

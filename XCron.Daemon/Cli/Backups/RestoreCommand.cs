@@ -100,6 +100,7 @@ internal static class RestoreCommand
                 Say(cli, "Paused tasks send nothing. Delete those that must not run any more, and resume the others:");
                 Say(cli, $"  {CommandLines.ListRestored}");
                 Say(cli, $"  {CommandLines.ResumeAllRestored}");
+                Say(cli, "The resume first lists the runs that may have been sent since the backup.");
             }
         }
 

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
@@ -24,7 +25,7 @@ internal sealed class ChangeCommand(string verb)
         Options.Text("--for", "DURATION", "Resume by itself after this, such as 2h");
 
     private static readonly Option<bool> AllPauses =
-        Options.Switch("--all-pauses", "With filters and --yes: also end pauses that differ and have a note");
+        Options.Switch("--all-pauses", "With filters and --yes: end all pauses, although they are different");
 
     public static readonly CliCommand Pause = new ChangeCommand("pause").Define(
         "Stop tasks from starting new runs",
@@ -116,7 +117,10 @@ internal sealed class ChangeCommand(string verb)
         foreach (var line in LinesOf(cli, plan))
             cli.Terminal.Note(line);
         var pauses = plan.Pauses is { Count: > 1 } different ? $", and end {different.Count} different pauses" : "";
-        var done = await cli.AskAndChangeAsync(request, plan, $"{Verb} {Count(plan)}{pauses}?");
+
+        // The lines above have the effects already.
+        var question = $"{Verb} {Count(plan)}{pauses}?";
+        var done = await cli.AskAndChangeAsync(request, plan with { Preview = null }, question);
         Say(cli, $"{Verb}d {Count(done)}{Unchanged(done)}.");
         if (done.RunsNow > 0)
             Say(cli, StartsNow(done));
@@ -212,8 +216,12 @@ internal sealed class ChangeCommand(string verb)
         // A task that can have no pause goes on to pauseTask, whose refusal says why.
         if (plan.Changed == 0 && (verb == "resume" || task.Paused))
         {
-            if (until is not null)
-                throw new CommandException(ExitCode.Failed, "it is already paused without an end, and that stays so");
+            if (until is not null && until != task.PausedUntil)
+            {
+                var end = task.PausedUntil is { } later ? $"until {cli.Times.Full(later)}" : "without an end";
+                throw new CommandException(ExitCode.Failed, $"it is already paused {end}, and that stays so");
+            }
+
             Say(cli, $"{task.Label} is {(task.Paused ? "already" : "not")} paused.");
             if (task.PausedBy is { } by && cli.Get(GlobalOptions.Note) is not null)
                 Say(cli, $"That pause is by {Words.Who(by, task.PauseUser)}, so your note was not saved.");
@@ -224,7 +232,18 @@ internal sealed class ChangeCommand(string verb)
         {
             match = plan.Tasks is [var listed] ? listed : match;
             Say(cli, $"Would {verb} {task.Label}.{EffectOf(cli, match)}");
+            foreach (var line in LinesOf(cli, plan.Preview))
+                Say(cli, line);
             return match;
+        }
+
+        // Only the resume of a restored task lists runs. A script is not asked.
+        if (plan.Preview is { Runs: [_, ..] } preview)
+        {
+            foreach (var line in LinesOf(cli, preview))
+                cli.Terminal.Note(line);
+            if (cli.Terminal.CanAsk)
+                await cli.ConfirmAsync($"{Verb} {task.Label}?");
         }
 
         var body = new JsonObject { ["task_id"] = task.TaskId };
@@ -264,5 +283,20 @@ internal sealed class ChangeCommand(string verb)
             yield return $"  and {Words.Number(plan.Changed - plan.Tasks.Count)} more";
         if (plan.RunsNow > 0)
             yield return StartsNow(plan);
+        foreach (var line in LinesOf(cli, plan.Preview))
+            yield return line;
+    }
+
+    /// <summary>The runs that the cluster of a backup may have sent.</summary>
+    private static IEnumerable<string> LinesOf(Invocation cli, PlanPreview? preview)
+    {
+        if (preview is not { Runs: [_, ..] runs })
+            yield break;
+        foreach (var effect in preview.Effects)
+            yield return effect.English;
+        foreach (var run in runs)
+            yield return $"  {run.Name ?? run.TaskId}  {cli.Times.Format(run.ScheduledTime, "yyyy-MM-ddTHH:mm:sszzz")}";
+        yield return "To dismiss one: xcron dismiss TASK --at TIME";
+        yield return $"To dismiss all periodic runs up to a time: {CommandLines.DismissRestored} --until TIME";
     }
 }

@@ -28,7 +28,7 @@ internal static class DismissCommand
         Takes = [Task, At, Until, Skip, Chain, Continue, .. TaskFilters.All],
         Remarks = "It sends nothing. With in_order, a dismissed run is never sent, and the later runs go on. Without "
             + "--at and --until, it asks about the run that blocks the others, the task's only outstanding run, "
-            + "or else its only failed one. With retry.for, it ends the retries.",
+            + "its only failed one, or else the only one that waits in its pause. With retry.for, it ends the retries.",
         Examples =
         [
             "xcron dismiss pay/settle --at '2026-12-24 01:00' --note 'booked by hand'",
@@ -99,6 +99,12 @@ internal static class DismissCommand
         var status = task.Outstanding > 0 ? "outstanding" : "failed";
         var runs = await cli.Api.RunsOfAsync(task.TaskId, status: status).Select(static run => run.Data)
             .Where(static run => run.Cause is not null || run.NeedsRepair).ToListAsync(cli.Interrupt);
+        if (runs.Count == 0 && task is { Paused: true, OpenFailure: null })
+        {
+            status = "waiting";
+            runs = await cli.Api.RunsOfAsync(task.TaskId, status: status).Select(static run => run.Data)
+                .ToListAsync(cli.Interrupt);
+        }
 
         // A row with Missed stands for skipped times, which can be several.
         return runs switch
@@ -116,7 +122,7 @@ internal static class DismissCommand
                 Details =
                 [
                     .. from run in runs.Take(MaxListed)
-                       select $"{cli.Times.WithOffset(run.ScheduledTime)}  {run.Cause ?? run.Error}",
+                       select $"{cli.Times.WithOffset(run.ScheduledTime)}  {run.Cause ?? run.Error}".TrimEnd(),
                 ],
             },
         };

@@ -34,6 +34,10 @@ internal sealed class RetryingRuns(
         if (isPaused)
             return new(unsent.SinceMs, IsProblem: false) { IsSuspended = true, IsPaused = true };
 
+        // After the resume of its queue, the run has all of its retry.for again.
+        if (queue?.RetriesFromMs > unsent.RetryTime.FromMs)
+            unsent = unsent with { RetryTime = unsent.RetryTime with { FromMs = queue.RetriesFromMs } };
+
         var service = services.HealthOf(task.Definition.Utf8Url, nowMs, query.LateAfter);
         var notes = services.NotesOf(task.Id);
         var resumedMs = Math.Max(notes.FreshStartMs, queue is null ? 0 : backlogs.ResumedMsOf(queue));

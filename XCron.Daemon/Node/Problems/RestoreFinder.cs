@@ -16,6 +16,13 @@ internal sealed class RestoreFinder
 {
     private const int MaxTasks = TaskFinder.MaxTasks;
 
+    private static readonly NextStep ResumePeriodic = new()
+    {
+        Action = OtherActions.ResumeAll,
+        Command = CommandLines.ResumeRestored,
+        Filter = new() { PausedBy = TaskWords.PausedByRestore, Type = (int)TaskType.Periodic },
+    };
+
     private readonly ProblemScope _scope;
     private readonly ReusedResults<TaskType, FoundTask[]> _searches;
 
@@ -45,6 +52,7 @@ internal sealed class RestoreFinder
                 Count = isTeam ? tasks.Length : count,
                 Severity = Severity.Of(isProblem: tasks.Length == MaxTasks || TaskFinder.WantsAlerts(found, _scope)),
                 Detail = periodic.Length == 0 ? Findings.OnlyOneTime : null,
+                Actions = periodic.Length == 0 ? null : [ResumePeriodic],
             });
     }
 

@@ -82,7 +82,8 @@ internal static class BatchHandler
     private static bool StillFits(ResumeTask resume, TaskRecord task)
     {
         var isAnotherPause = resume.PauseMs != 0 && task.Pause is { } pause && pause.TimeMs != resume.PauseMs;
-        if (isAnotherPause)
+        var isExtended = resume.PauseUntilMs != 0 && task.Pause?.UntilMs != resume.PauseUntilMs;
+        if (isAnotherPause || isExtended)
             return false;
         if (!resume.ReplacesDue)
             return true;

@@ -24,6 +24,10 @@ internal static class DismissHandler
         if (record.Revision != command.Revision)
             return new ApplyResult(ResultCode.Changed);
 
+        var (withoutDue, dueTimes) = DismissedDueRules.Skip(record, command);
+        if (dueTimes > 0)
+            record = tables.Change(record, withoutDue);
+
         // "record" is the task as it is stored. "before" also owes the times that the command names, and "after" has
         // the dismissal.
         var before = AddOwedTimes(record, command);
@@ -37,7 +41,7 @@ internal static class DismissHandler
 
         // Each step above returns the same object if it has nothing to change.
         var hasChanged = !ReferenceEquals(after, before);
-        if (!record.IsWatched && !hasChanged)
+        if (!record.IsWatched && !hasChanged && dueTimes == 0)
             return new ApplyResult(ResultCode.NotWatched);
         if (hasChanged)
         {
@@ -60,7 +64,7 @@ internal static class DismissHandler
         ContinueChain(tables, tables.Find(record.Id)!, command);
 
         // With only_latest, users see all unsettled times as one.
-        var dismissed = endedDebts + timesWithoutDebt;
+        var dismissed = endedDebts + timesWithoutDebt + dueTimes;
         if (before.Ledger is { Terms.OnlyLatest: true })
             dismissed = Math.Min(dismissed, 1);
         var changesFuture = DismissedAheadUntilMs(before, command.NowMs, tables.Version)

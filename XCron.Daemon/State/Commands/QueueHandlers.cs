@@ -33,10 +33,9 @@ internal static class QueueHandlers
         if (queue is null && tables.Queues.Count == QueueTable.MaxQueues)
             return new ApplyResult(ResultCode.TooManyQueues);
 
-        if (queue is null)
-            tables.Queues.Add(command.Name, limits);
-        else
-            queue.Limits = limits;
+        var stored = queue ?? tables.Queues.Add(command.Name, limits);
+        stored.Limits = limits;
+        stored.UpdateRetryTime(tables.Changes.TimeMs, tables.Version);
         NoteInJournal(tables, command.Name, queue is null ? null : before, limits);
         tables.Observers.QueueChanged();
 

@@ -213,7 +213,9 @@ internal static class RestoreHandler
         if (tables.Queues.Count == QueueTable.MaxQueues)
             return ResultCode.TooManyQueues;
 
-        tables.Queues.Add(queue.Name, limits);
+        var added = tables.Queues.Add(queue.Name, limits);
+        added.RetriesFromMs = queue.RetriesFromMs;
+        added.UpdateRetryTime(tables.Changes.TimeMs, tables.Version);
         tables.Changes.Note(ChangeKind.Queue, queue.Name, ChangeAction.Restore, null, null);
         tables.Observers.QueueChanged();
         return ResultCode.Ok;

@@ -45,7 +45,7 @@ internal static class RestoredTask
     }
 
     /// <summary>
-    /// Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays, but loses its end.
+    /// Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays, and so does its end.
     /// If that end has passed, the earlier pause is over, and the restore's pause takes its place.
     /// </summary>
     public static void Pause(TaskRecordMessage task, PauseMessage pause)
@@ -58,7 +58,6 @@ internal static class RestoredTask
             task.Pause = pause;
         }
 
-        task.Pause?.UntilMs = 0;
         foreach (var run in OpenRunsOf(task))
             run.Held = true;
     }

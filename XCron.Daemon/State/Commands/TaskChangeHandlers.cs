@@ -75,19 +75,18 @@ internal static class PauseHandler
             tables.Backfills.Paused(record.Id, BackfillWords.Pause);
 
         // Pausing a paused task is no error, because a client that got no response repeats its call.
-        var changesTask = !record.IsPausedWithoutEnd && record.CanPause(tables.Version);
+        var changesTask = Changes(record, command.UntilMs, tables.Version);
         if (!changesTask && !stopsBackfill && !record.IsPausedOnPurpose)
             return new ApplyResult(ResultCode.NothingToPause);
 
         // The details of the pause say who has paused the task and when. They are null if the command has no author. A
         // pause with an end always gets details. So does one that holds the run of a one-time task, which can finish.
-        var pause = tables.Changes.Pause;
-        var untilMs = MaySetEnd(record, tables.Version) ? command.UntilMs : 0;
+        var keepsDetails = record.IsPausedOnPurpose && tables.Version.Has(Rule.PausesAreKept);
+        var pause = keepsDetails ? record.Pause?.Clone() : tables.Changes.Pause;
+        var untilMs = EndAfter(record, command.UntilMs, tables.Version);
         if (untilMs != 0 || record.RetriesForTime || (!record.HasFuture && tables.Version.Has(Rule.RetriesObeyPeople)))
-        {
             pause ??= new PauseMessage();
-            pause.UntilMs = untilMs;
-        }
+        pause?.UntilMs = untilMs;
 
         if (changesTask)
         {
@@ -118,14 +117,27 @@ internal static class PauseHandler
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
-    /// <summary>
-    /// Whether a pause command may set the end of the pause. It may for a new pause, and for a pause that has an end
-    /// already. If another person, a restore or a service has paused the task without an end, it stays that way.
-    /// </summary>
-    public static bool MaySetEnd(TaskRecord record, ClusterVersion version)
+    /// <summary>Whether a pause command with this end changes the task.</summary>
+    public static bool Changes(TaskRecord record, long untilMs, ClusterVersion version)
     {
-        var isNewPause = record.Phase != TaskPhase.Paused && record.CanPause(version);
-        return isNewPause || record.Pause is { UntilMs: not 0 };
+        if (record.IsPausedWithoutEnd || !record.CanPause(version))
+            return false;
+        var keepsDetails = record.IsPausedOnPurpose && version.Has(Rule.PausesAreKept);
+        return !keepsDetails || EndAfter(record, untilMs, version) != record.Pause!.UntilMs;
+    }
+
+    /// <summary>
+    /// The end that the pause of a task has after a command with this end. Of two ends the later one holds, and no end
+    /// is the latest. So a second pause never starts a task earlier than the first has allowed.
+    /// </summary>
+    public static long EndAfter(TaskRecord record, long untilMs, ClusterVersion version)
+    {
+        if (record.Phase != TaskPhase.Paused)
+            return record.CanPause(version) ? untilMs : 0;
+        var formerMs = record.Pause?.UntilMs ?? 0;
+        if (formerMs == 0 || untilMs == 0)
+            return 0;
+        return version.Has(Rule.PausesAreKept) ? Math.Max(formerMs, untilMs) : untilMs;
     }
 
     /// <summary>

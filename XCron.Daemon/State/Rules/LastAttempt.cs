@@ -50,7 +50,7 @@ internal static class LastAttempt
     private static long OfPeriodic(TaskRecord task, OpenRun run, RetryTime.Attempt failed, long wantedMs)
     {
         var earliestMs = Math.Max(failed.OverMs(task), failed.EndMs + failed.RetryAfterMs + 1);
-        var lastMs = failed.SinceMs(run) + task.Definition.RetryForMs;
+        var lastMs = RetryWindow.EndOfRetryForMs(task, failed.SinceMs(run));
 
         // One attempt can take most of the hour of the default, or more than that, and must still be retried.
         var hasDefault = task.Definition.RetryForMs == RetryTime.UsualPeriodicForMs;
@@ -90,7 +90,10 @@ internal static class LastAttempt
     {
         var definition = task.Definition;
         var endMs = RetryWindow.LastStartMs(task, run, sinceMs);
-        var endsAtDeadline = endMs < sinceMs + definition.RetryForMs;
+        if (endMs == long.MaxValue)
+            return None;
+
+        var endsAtDeadline = endMs < RetryWindow.EndOfRetryForMs(task, sinceMs);
         var spanMs = Math.Min(maxSpanMs, (endsAtDeadline ? definition.DeadlineMs : definition.RetryForMs) / 10);
 
         // An attempt that has begun within the final span was the last one.

@@ -9,8 +9,8 @@ namespace XCron.Daemon.State.Rules;
 /// The rules that end or hold the retries of a run from outside. For example, a one-time task has retry.for of one day,
 /// and first fails on Monday at noon. No attempt then begins after Tuesday at noon. A deadline or a dismissal can end
 /// this window earlier, also for other tasks. The owner then claims the end of the retries, and the run fails. A pause
-/// holds the retries. In this file, long.MaxValue means no limit. The node's budget for retries is not part of the
-/// state. Pure functions.
+/// of the task or its queue holds the retries. In this file, long.MaxValue means no limit. The node's budget for
+/// retries is not part of the state. Pure functions.
 /// </summary>
 internal static class RetryWindow
 {
@@ -44,8 +44,18 @@ internal static class RetryWindow
         if (run.Marks.HasFlag(RunMarks.Dismissed))
             return 0;
 
-        var windowEndMs = sinceMs == 0 ? long.MaxValue : sinceMs + task.Definition.RetryForMs;
+        var windowEndMs = sinceMs == 0 ? long.MaxValue : EndOfRetryForMs(task, sinceMs);
         return Math.Min(windowEndMs, DeadlineOf(task, run));
+    }
+
+    /// <summary>
+    /// When retry.for ends for a run that has been failing since this time. It does not end in a paused queue, and
+    /// counts anew from the resume.
+    /// </summary>
+    public static long EndOfRetryForMs(TaskRecord task, long sinceMs)
+    {
+        var fromMs = Math.Max(sinceMs, task.Queue?.RetriesFromMs ?? 0);
+        return fromMs == TaskQueue.Stopped ? long.MaxValue : fromMs + task.Definition.RetryForMs;
     }
 
     /// <summary>When the task's deadline passes for this run, or long.MaxValue if the task has no deadline.</summary>

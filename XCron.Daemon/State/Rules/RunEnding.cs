@@ -219,7 +219,8 @@ internal static class RunEnding
     };
 
     /// <summary>Adds one entry for due times that were missed together, and counts them.</summary>
-    public static TaskRecord Miss(TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node)
+    public static TaskRecord Miss(
+        TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node, RunMarks marks = default)
     {
         var skipped = RowOfSkip(times.FirstMs, reason, count: 1, nowMs, node);
         skipped = skipped with
@@ -227,6 +228,7 @@ internal static class RunEnding
             Error = skipped.Error + (times.Count > 1 ? FormattableString.Invariant($"; {times.Count} due times") : ""),
             Missed = times.Count,
             MissedUntilMs = times.Count > 1 ? times.LastMs : 0,
+            Marks = marks,
         };
         return record.WithEnded(skipped) with { MissedCount = record.MissedCount + times.Count };
     }

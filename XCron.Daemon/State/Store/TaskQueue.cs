@@ -14,6 +14,9 @@ internal sealed class TaskQueue(string name, int number)
     /// <summary>The name of the queue of all tasks without a queue. It has no limits and is not in the table.</summary>
     public const string Default = "default";
 
+    /// <summary>As <see cref="RetriesFromMs"/>: retry.for does not count, because the queue is paused.</summary>
+    public const long Stopped = long.MaxValue;
+
     // Volatile: the whole object is replaced, so that readers see consistent limits.
     private volatile QueueLimits _limits = new();
 
@@ -23,6 +26,7 @@ internal sealed class TaskQueue(string name, int number)
     private long _runningRetries;
     private long _failed;
     private long _waiting;
+    private long _retriesFromMs;
 
     public string Name => name;
 
@@ -39,6 +43,16 @@ internal sealed class TaskQueue(string name, int number)
     {
         get => _limits;
         set => _limits = value;
+    }
+
+    /// <summary>
+    /// The retry.for of its runs counts from this time at the earliest: that of the last resume, 0 if there was none,
+    /// or <see cref="Stopped"/>. So a pause and a resume change no task, however many the queue has.
+    /// </summary>
+    public long RetriesFromMs
+    {
+        get => Volatile.Read(ref _retriesFromMs);
+        set => Volatile.Write(ref _retriesFromMs, value);
     }
 
     /// <summary>The number of its tasks, including finished ones.</summary>
@@ -72,6 +86,15 @@ internal sealed class TaskQueue(string name, int number)
                 return false;
             return limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent;
         }
+    }
+
+    /// <summary>Stops retry.for in a paused queue, and starts it anew after a resume.</summary>
+    public void UpdateRetryTime(long nowMs, ClusterVersion version)
+    {
+        if (Limits.IsPaused && version.Has(Rule.QueuesStopRetryTime))
+            RetriesFromMs = Stopped;
+        else if (RetriesFromMs == Stopped)
+            RetriesFromMs = nowMs;
     }
 
     /// <summary>Counts a new task, which has no runs yet.</summary>

@@ -218,6 +218,12 @@ internal sealed record TaskRecord
         return timeMs <= Ledger.SkipUntilMs || Ordering.DismissalStopsSending;
     }
 
+    /// <summary>
+    /// Like <see cref="Skips"/>, for a due time of any task. One without a ledger lists such a time as unresolved.
+    /// </summary>
+    public bool SkipsDue(long timeMs) =>
+        Skips(timeMs) || Unresolved?.Find(timeMs) is { IsDismissed: true, HasFailed: false };
+
     /// <summary>Whether the owner has yet to record the skip of this time. The skip waits for no other run.</summary>
     public bool IsAboutToSkip(long timeMs) => timeMs == NextDueMs && Skips(timeMs);
 

@@ -16,6 +16,7 @@ internal static class QueueFormat
         MaxPerSecond = queue.Limits.MaxPerSecond,
         Paused = queue.Limits.IsPaused,
         Waiting = queue.Waiting,
+        RetriesFromMs = queue.RetriesFromMs,
     };
 
     public static QueueLimits LimitsOf(QueueMessage message) => new()
@@ -31,6 +32,8 @@ internal static class QueueFormat
         var limits = LimitsOf(message);
         if (!limits.AreValid)
             throw new InvalidDataException($"Queue {message.Name} of the snapshot has invalid limits.");
-        queues.Add(message.Name, limits).Waiting = message.Waiting;
+        var queue = queues.Add(message.Name, limits);
+        queue.Waiting = message.Waiting;
+        queue.RetriesFromMs = message.RetriesFromMs;
     }
 }

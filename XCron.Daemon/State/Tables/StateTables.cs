@@ -125,6 +125,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Failures.MarkOwedAsUnrepeated((task, timeMs) => Tasks.Find(task)?.Ledger?.Owes(timeMs) == true);
         if (Begins(Rule.AdoptedFollowers))
             Chains.AdoptAll();
+        foreach (var queue in Begins(Rule.QueuesStopRetryTime) ? Queues.All : [])
+            queue.UpdateRetryTime(command.NowMs, version);
 
         // Whatever exists already was made by changes that the journal does not have.
         if (Begins(Rule.Journal) && Tasks.Count + Queues.Count + Calendars.Count > 0)

@@ -171,6 +171,22 @@ internal static class ChangeWarnings
         "The task was paused already, without an end, so until does not apply. It stays paused until you resume it.",
         "任务此前已无限期暂停，结束时间不会生效。它会一直暂停，直到你恢复它。");
 
+    public static Wording PausedForLonger(object? until) => new(
+        "The task is already paused until {0}, and that later end stays. For an earlier end, resume the task first.",
+        "任务此前已暂停到 {0}，保留这个较晚的结束时间。要提前结束，请先恢复任务。",
+        until);
+
+    public static Wording PauseIsExtended(object? until) => new(
+        "The task was already paused until {0}, and no longer resumes then. That pause keeps its author and its note.",
+        "任务此前已暂停到 {0}，现在届时不会再自动恢复。该暂停保留原来的操作者和备注。",
+        until);
+
+    public static Wording MayHaveBeenSent(bool mayBeMore, object? runs) => new(
+        "The cluster of the backup may have sent {0}{1} after the backup. Dismiss those that have succeeded before you "
+        + "resume, or they can be sent again with the same ids.",
+        "备份所属的集群可能在备份之后发送过{0} {1}。请在恢复任务之前忽略其中已成功的，否则它们可能以相同的 ID 再次发送。",
+        mayBeMore ? new Wording("at least ", "至少") : Wording.None, runs);
+
     public static Wording DifferentPauses(object? pauses) => new(
         "This ends different pauses: {0}. To end only one, add its time as pause_time (--pause-time).",
         "这会结束几个不同的暂停：{0}。只结束其中一个，请把它的时间作为 pause_time（--pause-time）。",
@@ -232,9 +248,9 @@ internal static class ChangeWarnings
 
     public static Wording OnDay(DateOnly day) => new("on {0:yyyy-MM-dd}", "{0:yyyy-MM-dd} 这一天", day);
 
-    public static Wording PauseLosesEnd(object? until) => new(
-        "Somebody had paused this task until {0}. It stays paused after that, until you resume it by its name or id.",
-        "有人曾把这个任务暂停到 {0}。在那之后它仍保持暂停，直到你按名称或 ID 恢复它。",
+    public static Wording PauseKeepsEnd(object? until) => new(
+        "Somebody had paused this task until {0}, so it resumes by itself then. To prevent that, pause it again.",
+        "有人曾把这个任务暂停到 {0}，届时它会自动恢复。要阻止它，请再次暂停。",
         until);
 
     public static Wording Renamed(object? task) => new(

@@ -85,6 +85,8 @@ internal static class ImportRefusals
         "该行过长，最多允许 {0} 字节，这由 max_request_bytes（{1}）决定",
         maxBytes, requestBytes);
 
+    public static readonly Wording NewestBackup = new("a backup of this release", "本版本的备份");
+
     public static Wording NewerVersion(object? version, object? max) => new(
         "the backup has version {0}; must be at most {1}, so use the release of xcron that wrote it, or a later one",
         "备份的版本是 {0}，最高只支持 {1}。请使用写出它的 xcron 版本，或更新的版本",

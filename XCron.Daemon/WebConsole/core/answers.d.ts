@@ -16,7 +16,8 @@ interface MessageParts {
 }
 
 interface ActionFilter {
-  family?: string; match?: string; state?: string; last_run?: string; task_ids?: string[]; include_unknown?: boolean;
+  family?: string; match?: string; state?: string; last_run?: string; paused_by?: string; type?: number;
+  task_ids?: string[]; include_unknown?: boolean;
 }
 
 interface NextStep {

@@ -39,6 +39,6 @@ interface GridRow {
 /** These are loaded like calls. */
 interface Answers {
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
-  runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
+  runAt: { unix: string, run: Run | undefined, isForgotten: boolean, waits?: boolean };
   grid: { rows: GridRow[], unknown: string[], isCut: boolean };
 }

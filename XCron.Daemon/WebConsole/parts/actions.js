@@ -5,6 +5,7 @@ import { post } from '../core/api.js';
 import { exact, now, number, text, textOf } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { knownZone } from '../core/zones.js';
+import { changeMany } from './on-demand.js';
 import { isManual, nameOf } from './runs.js';
 
 const LinesShown = 8;
@@ -73,11 +74,15 @@ export const pause = (task, fields) => change('pauseTask', task, text.done.pause
 export const fieldsOfPause = ({ pause_note: note, paused_until: end }) =>
   ({ note, until: Number(end) > now() ? end : undefined });
 
-/** @param {Known} task @returns {Promise<boolean>} */
-export const resume = task => change('resumeTask', task, text.done.resumed, {
-  undo: () => pause(task, fieldsOfPause(task)),
-  effectOf: answer => effectOfResume(task, answer),
-});
+/**
+ * After a restore, the question of a bulk resume lists the runs that may have been sent since the backup.
+ * @param {Known} task @returns {Promise<boolean | void>}
+ */
+export const resume = task => isPausedByRestore(task) ? changeMany('resume', { tasks: [task] })
+  : change('resumeTask', task, text.done.resumed, {
+    undo: () => pause(task, fieldsOfPause(task)),
+    effectOf: answer => effectOfResume(task, answer),
+  });
 
 /** @param {string} name */
 export async function resumeQueue(name) {

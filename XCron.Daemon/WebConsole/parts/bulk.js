@@ -55,6 +55,9 @@ class Change {
   #hasAsked = false;
   #rows;
 
+  /** @type {Set<PlanPreview['runs'][number]>} */
+  #done = new Set();
+
   /** @param {{ action: Action }} request @param {Selection} selection @param {Answer} plan */
   constructor(request, selection, plan) {
     this.request = request;
@@ -104,6 +107,11 @@ class Change {
   async #resume() {
     const { pauses = [], plan } = this.plan;
     const { tasks } = this.selection;
+    if (pauses.length === 1 && this.plan.preview?.runs.length) {
+      const { choice } = await this.#ask(() => ({ fields: this.#drawRestored(), lines: [] }));
+      return choice === 'yes' && await this.#dismissDone() && this.#send({ ...this.request, plan });
+    }
+
     if (pauses.length === 1) {
       const needsQuestion = !tasks || pauses[0].pause_note;
       if (needsQuestion && (await this.#ask(() => ({ subject: pauses.map(describe) }))).choice !== 'yes') return false;
@@ -122,15 +130,35 @@ class Change {
     const { choice } = await this.#ask(() => ({
       title: this.words.title(words.tasks(number([...chosen].reduce((sum, pause) => sum + (pause.count ?? 0), 0)))),
       loss: this.words.loss + words.choosePauses,
-      fields: pauses.map(drawChoice),
+      fields: [pauses.map(drawChoice), this.#drawRestored()],
       isBlocked: chosen.size === 0,
       lines: [],
       warning: false,
     }));
-    if (choice !== 'yes') return false;
+    if (choice !== 'yes' || !await this.#dismissDone()) return false;
 
     const plans = chosen.size === pauses.length ? [plan] : [...chosen].map(pause => pause.plan);
     return (await Promise.all(plans.map(one => this.#send({ action: 'resume', plan: one })))).includes(true);
+  }
+
+  /** The runs that may have been sent since the backup. The reader ticks those that have succeeded. */
+  #drawRestored() {
+    const runs = this.plan.preview?.runs ?? [];
+    const done = this.#done;
+    return runs.length > 0 && [
+      h('p', {}, words.tickDone),
+      runs.map(run => h('label', { class: 'check' },
+        h('input', { type: 'checkbox', checked: done.has(run), onclick: () => done.delete(run) || done.add(run) }),
+        [this.#nameOf(run), dateAndClock(Number(run.scheduled_time)), zone()].join(' · '))),
+    ];
+  }
+
+  /** Nothing is resumed unless all of them are dismissed. */
+  async #dismissDone() {
+    for (const { task_id, scheduled_time } of this.#done) {
+      if (!await attempt('dismissRun', { task_id, scheduled_time, skip: true })) return false;
+    }
+    return true;
   }
 
   /** Sends the runs with new ids, which has a plan and a question of its own. @param {object} request */
@@ -243,9 +271,10 @@ function postShown(call, request, total = 0) {
 }
 
 /** @param {Pause} pause */
-const describe = ({ count = 0, paused_by: by, pause_user: user, pause_note: note, paused_until: end }) => [
+const describe = ({ count = 0, paused_by: by, pause_user: user, pause_note: note, paused_until: end, pause_time }) => [
   words.tasks(number(count)),
   by && words.pausedBy(user ?? by),
+  pause_time && dateAndClock(Number(pause_time)),
   end && words.until(dateAndClock(Number(end))),
   note && `“${note}”`,
 ].filter(Boolean).join(' · ');

@@ -7,7 +7,7 @@ import {
 } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
-import { workOf } from './actions.js';
+import { isPausedByRestore, workOf } from './actions.js';
 import { dismiss, retry, runAgain } from './on-demand.js';
 import { drawRemedies } from './remedies.js';
 import { covers, drawLog, drawOwnBody, drawWorker, runAt } from './run-list.js';
@@ -23,13 +23,15 @@ const OldestTimes = 8;
 /** @extends {Question<'runAt'>} */
 class RunAt extends Question {
   /** @override @param {Record<string, any>} parameters */
-  async *answers({ task: { task_id, watched, in_order }, unix }) {
+  async *answers({ task: { task_id, watched, in_order, paused }, unix }) {
     const found = await runAt(task_id, unix, watched);
     if (in_order && !found.run) {
       const { runs } = await get('listRuns', { task_id, status: 'due', since: unix, limit: LatestTimes });
       found.run = runs.find((/** @type {Run} */ run) => covers(run, unix));
     }
-    yield found;
+    const filter = { task_id, status: 'waiting', since: unix, limit: 1 };
+    const [waiting] = paused && !found.run ? (await get('listRuns', filter)).runs : [];
+    yield { ...found, waits: Boolean(waiting && covers(waiting, unix)) };
   }
 }
 
@@ -95,10 +97,11 @@ function drawStrip(all, view) {
  * What became of one scheduled time, also if it has no run of its own.
  * @param {Task} task @param {Answers['runAt']} found @param {Run[]} owed @param {View} view
  */
-function drawChosen(task, { unix, run, isForgotten }, owed, view) {
+function drawChosen(task, { unix, run, isForgotten, waits }, owed, view) {
   const debt = owed.findLast(run => covers(run, unix));
   const wanted = { ...run, scheduled_time: unix, missed: undefined };
   const isComing = Number(unix) > now();
+  const mayBeSent = waits && isPausedByRestore(task) && Number(unix) <= Number(task.pause_time);
 
   /** @param {typeof retry} action @param {string} label */
   const drawButton = (action, label) => h('button', { onclick: () => view.after(action(task, wanted)) }, label);
@@ -113,6 +116,7 @@ function drawChosen(task, { unix, run, isForgotten }, owed, view) {
       drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),
       needsRepair(run) && drawButton(() => dismiss(task, [wanted]), text.action.dismiss),
     ]
+    : waits ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
     : !isComing && !task.predecessor && task.type === 1 && !isManual(task) && drawButton(retry, text.send.makeUp);
 
   return h('section', { key: 'chosen', class: 'job chosen' },
@@ -122,6 +126,7 @@ function drawChosen(task, { unix, run, isForgotten }, owed, view) {
     debt ? h('p', { class: 'error' }, causeOf(debt), ' · ',
       text.runs.outstandingSince, time(debt.outstanding_since, dateAndClock))
       : run ? h('p', {}, drawStatus(statusOf(run)), run.error && [text.colon, errorOf(run)])
+      : waits ? h('p', { class: 'quiet' }, mayBeSent ? words.mayBeSent : words.paused)
       : h('p', { class: 'quiet' }, isComing ? words.coming : isForgotten ? words.forgotten : words.noRun),
     run?.waits_for && h('p', {},
       words.waitsFor, run.waits_for.name, ' · ', time(run.waits_for.scheduled_time, dateAndClock)),

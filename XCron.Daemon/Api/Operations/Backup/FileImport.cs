@@ -223,7 +223,7 @@ internal sealed class FileImport(
         }
 
         if (options.IsPaused && item.Task.Pause?.UntilMs > options.Pause.TimeMs)
-            report.Warn(line, [ChangeWarnings.PauseLosesEnd(UnixTime.Format(item.Task.Pause.UntilMs))]);
+            report.Warn(line, [ChangeWarnings.PauseKeepsEnd(UnixTime.Format(item.Task.Pause.UntilMs))]);
         if (options.IsPaused)
             RestoredTask.Pause(item.Task, options.Pause);
 
@@ -320,6 +320,13 @@ internal sealed class FileImport(
         var error = BackupHeader.Table.ReadLine(line.Bytes, out var first);
         if (first.Version > BackupLines.Version)
             error = ApiError.BadRequest(ImportRefusals.NewerVersion(first.Version, BackupLines.Version));
+
+        // The newest format has fields that the nodes of the previous release cannot read.
+        if (error is null && first.Version > BackupLines.FloorVersion)
+        {
+            error = await state.RefuseUntilUpgradedAsync(
+                Rule.QueuesStopRetryTime, ImportRefusals.NewestBackup, CancellationToken.None);
+        }
 
         _backupCounts = error is null ? new() : null;
         _batch.MayUseAllSpareMemory = true;

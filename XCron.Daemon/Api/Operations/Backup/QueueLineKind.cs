@@ -22,7 +22,10 @@ internal sealed class QueueLineKind : ILineKind
         .Number(
             "max_per_second", QueueLimits.MinPerSecondLimit, QueueLimits.MaxPerSecondLimit,
             queue => queue.MaxPerSecond, (queue, value) => queue.MaxPerSecond = value)
-        .Flag("paused", queue => queue.Paused, (queue, value) => queue.Paused = value);
+        .Flag("paused", queue => queue.Paused, (queue, value) => queue.Paused = value)
+        .Time(
+            "resume_time",
+            queue => queue.Paused ? 0 : queue.RetriesFromMs, (queue, value) => queue.RetriesFromMs = value);
 
     private static readonly LineTable<RestoreItem> Line = new LineTable<RestoreItem>("")
         .Object(Name, Queue, item => item.Queue, (item, value) => item.Queue = value).Required();

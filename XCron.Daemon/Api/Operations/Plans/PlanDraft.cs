@@ -15,7 +15,8 @@ namespace XCron.Daemon.Api.Operations.Plans;
 /// <summary>Collects what a dry run counts, and makes the two fields plan and preview of its response.</summary>
 internal sealed class PlanDraft(StateAccess state, PlanAction action)
 {
-    private const int MaxShownRuns = 200;
+    public const int MaxShownRuns = 200;
+
     private const int MaxEffects = 10;
     private const int MaxNamedSteps = 10;
 

@@ -42,7 +42,9 @@ internal readonly record struct PlanItem(TaskId Task, long Fingerprint)
         var hash = StoredCalendar.HashOf(
             action is PlanAction.Delete or PlanAction.Run ? definition : WithoutHeaders(definition));
         var pausedBit = task.Phase == TaskPhase.Paused ? 1 : 0;
-        var pauseMs = task.Pause?.TimeMs ?? 0;
+
+        // A second pause changes only the end of the first.
+        var pauseMs = task.Pause is { } pause ? pause.TimeMs + pause.UntilMs : 0;
         var content = hash ^ pausedBit ^ (pauseMs << 1);
         var isWaitingOnce = task.NextDueMs != 0 && task.Definition.Type == TaskType.OneShot;
 

@@ -110,7 +110,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         if (request.Key.FindIn(state.Tasks) is not { } first)
             return request.Key.NotFound();
         var steps = state.Tasks.Order.WithFollowers(first).FindAll(step =>
-            state.Shows(step.Id) && (step.Id == first.Id || step.IsWatched || step.HasAnyFailure));
+            state.Shows(step.Id)
+            && (step.Id == first.Id || step.IsWatched || step.HasAnyFailure || step.HasOnlyHeldRuns));
         if (steps.Count > MaxSteps)
         {
             return new ApiError(ApiCode.Conflict, ActionRefusals.TooManyToDismiss(MaxSteps), ApiReason.LimitReached);
@@ -188,15 +189,17 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                     task.IsWatched ? ActionRefusals.DismissUntil : ActionRefusals.PauseInstead));
         }
 
-        // A task without done_within owes nothing, so only its runs can be dismissed. This one has none.
-        if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null, Unresolved: null })
-            return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
-
         var wish = new DismissalWish(request.ScheduledMs, request.UntilMs)
         {
             Skips = request.Skips, RunsFollowers = request.Followers == Run,
         };
         var plan = new DismissalPlan(state, settings, task, wish);
+
+        // A task without done_within owes nothing, so only its runs and the times in a pause can be dismissed.
+        var hasNoRuns =
+            task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null, Unresolved: null };
+        if (hasNoRuns && plan.Command.Due is null)
+            return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
         if (plan.Error is { } refusal)
             return refusal;
 

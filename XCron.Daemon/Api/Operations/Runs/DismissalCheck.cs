@@ -66,6 +66,12 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         var isLedgerFull = command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1;
         if (isLedgerFull && account.At(_lastMs).Debt is null)
             return new(ApiCode.Conflict, ActionRefusals.TooManyListed(Ledger.MaxDebts), ApiReason.LimitReached);
+        if (command.Due is { IsLater: true } && HasNoRoomForLaterTime())
+        {
+            return new(
+                ApiCode.Conflict, ActionRefusals.TooManyListed(UnresolvedTimes.MaxTimes), ApiReason.LimitReached);
+        }
+
         if (_isDoneInBackfill && RefuseInBackfill() is { } refusal)
             return refusal;
         if (_task.Ordering.DismissalStopsSending)
@@ -101,6 +107,10 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     /// <summary>Whether the command dismisses this time. The time 0 stands for none.</summary>
     public bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= _lastMs;
+
+    /// <summary>A full list drops its oldest time. A dismissed due time would then be sent after all.</summary>
+    private bool HasNoRoomForLaterTime() =>
+        _task.Unresolved?.All is { Length: UnresolvedTimes.MaxTimes } all && _task.IsStillDue(all[0].ScheduledMs);
 
     private bool HasYetToPassOn(TaskRecord earlierStep) =>
         earlierStep.IsStillDue(_lastMs)

@@ -23,6 +23,8 @@ internal sealed class DismissalPlan
     /// <summary>As NextOwedMs, 0 keeps the value that the ledger has.</summary>
     private const long UnchangedMs = 0;
 
+    private const int MaxDueTimes = 32;
+
     private readonly StateAccess _state;
     private readonly TaskRecord _task;
 
@@ -75,6 +77,8 @@ internal sealed class DismissalPlan
         if (changesFutureTimes)
             Command.Coming = DebtPlanner.NameComing(task, _due, nowMs, Command.UntilMs);
 
+        Command.Due = PausedTimes.Dismiss(state, task, Command);
+
         var skipsUnknownTime = foundMs is null && wish is { Skips: true, UntilMs: 0 };
         Error = skipsUnknownTime ? times.NoSuchTime(givenMs) : Check.Refuse(wish.Skips);
     }
@@ -87,8 +91,19 @@ internal sealed class DismissalPlan
     public ApiError? Error { get; }
 
     /// <summary>The times that the command would dismiss, as far as the task lists them one by one.</summary>
-    public List<TimeAccount> Times =>
-        field ??= [.. Account.Unsettled.Where(time => Account.IsOneTime || Check.Covers(time.ScheduledMs))];
+    public List<TimeAccount> Times => field ??= [.. ListedTimes.Concat(ScheduledDue)];
+
+    private IEnumerable<TimeAccount> ListedTimes =>
+        Account.Unsettled.Where(time => Account.IsOneTime || Check.Covers(time.ScheduledMs));
+
+    /// <summary>The first of the times that the command takes out of the schedule.</summary>
+    private IEnumerable<TimeAccount> ScheduledDue => Command.Due switch
+    {
+        { IsLater: true } => [Account.At(Command.ScheduledMs)],
+        { Skipped: { } skipped } =>
+            PausedTimes.Of(_state, Account).TakeWhile(time => time.ScheduledMs <= skipped.LastMs).Take(MaxDueTimes),
+        _ => [],
+    };
 
     private TaskAccount Account => field ??= _state.AccountOf(DebtRules.AddDebts(_task, Command.Owed));
 
@@ -96,9 +111,10 @@ internal sealed class DismissalPlan
     public DismissResult Predict()
     {
         var ended = Times.Count(static time => time.Debt is { State: DebtState.Outstanding });
+        var count = Command.Due?.Skipped is { } skipped ? ListedTimes.Count() + skipped.Count : Times.Count;
         return new()
         {
-            Dismissed = Math.Max(Times.Count, Command.Ahead ? 1 : 0), Outstanding = Account.OutstandingCount - ended,
+            Dismissed = Math.Max(count, Command.Ahead ? 1 : 0), Outstanding = Account.OutstandingCount - ended,
         };
     }
 

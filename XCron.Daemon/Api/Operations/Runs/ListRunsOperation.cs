@@ -54,7 +54,8 @@ internal sealed class ListRunsOperation(
             new(Status, FieldType.Text, FieldRefusals.AnyOf(Wording.List(Statuses.Split(", "))))
             {
                 Choices = [.. Statuses.Split(", "), "succeeded"],
-                Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
+                Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue, or for the "
+                    + "resume of the task that you name. "
                     + "retrying: runs that wait for another attempt; their own status is running or waiting. "
                     + "outstanding: due times that have not succeeded within done_within, the oldest first. "
                     + "unsettled: all times of one task that have neither succeeded nor been dismissed. "
@@ -246,7 +247,8 @@ internal sealed class ListRunsOperation(
     {
         var account = request.Record is null ? null : state.AccountOf(request.Record);
         var hasRowForEachTime = request.Status is Outstanding or Unsettled
-            || request is { Status: RunPresenter.Waiting, Record.Ordering.WaitsForEarlierTimes: true };
+            || request is { Status: RunPresenter.Waiting, Record.Ordering.WaitsForEarlierTimes: true }
+            || request is { Status: RunPresenter.Waiting, Record.Phase: TaskPhase.Paused };
         return hasRowForEachTime ? ListTimes(request, account) : ListRuns(request, account);
     }
 

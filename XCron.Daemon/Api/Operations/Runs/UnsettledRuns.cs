@@ -3,6 +3,7 @@ using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
@@ -95,7 +96,9 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     public static IEnumerable<long> UnsettledOf(StateAccess state, TaskAccount account, bool onlyWaiting = false)
     {
         var times = new ScheduledTimes(state, account);
-        var backlog = account.Task.Ordering.WaitsForEarlierTimes ? times.Waiting() : [];
+        var hasBacklog =
+            account.Task.Ordering.WaitsForEarlierTimes || (onlyWaiting && account.Task.Phase == TaskPhase.Paused);
+        var backlog = hasBacklog ? times.Waiting() : [];
         var skipped = account.Skips.Where(HasUnnamedTimes).SelectMany(times.Within);
         var computed = backlog.Concat(skipped).Take(MaxUnnamed).Select(account.At);
         return computed.Where(static time => time.IsUnsettled).Concat(account.Unsettled)

@@ -37,6 +37,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private readonly Dictionary<TaskId, long> _debtsToEnd = [];
 
     private readonly EndedPauses _pauses = new(state, request.Intent);
+    private readonly RestoredTimes _restored = new(state);
     private BulkTally _tally = null!;
     private long _endedDebts;
     private long _runsNow;
@@ -68,9 +69,12 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             await state.AwaitRecalls(CancellationToken.None);
 
         if (_pauses.AreDifferent)
+        {
             _tally.Warnings.Add([ChangeWarnings.DifferentPauses(_pauses.Describe())]);
-        if (_pauses.NeedChoice)
             planner.Draft?.Confirm.Add(Confirmations.DifferentPauses);
+        }
+
+        _restored.ShowIn(planner.Draft);
         return new(ToResponse(), error, planner.Draft);
     }
 
@@ -111,7 +115,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
                 pauses.Add(task);
         }
 
-        return pauses.NeedChoice
+        return pauses.AreDifferent
             ? new(ApiCode.Conflict, ActionRefusals.DifferentPauses(pauses.Describe()), ApiReason.DifferentPauses)
             : null;
     }
@@ -185,17 +189,12 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     private RepairVerdict JudgePause(TaskRecord task)
     {
-        // A pause with until gives no end to a task that is already paused without one.
-        if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task, state.Tasks.Version))
-            _tally.Warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
-        if ((task.IsPausedWithoutEnd || !task.CanPause(state.Tasks.Version))
-            && !PauseHandler.StopsBackfill(task, state.Tasks))
-            return new(RepairOutcome.Known);
+        var warnings = PauseUntil.WarningsOf(task, UntilMs, state);
+        if (PauseHandler.Changes(task, UntilMs, state.Tasks.Version) || PauseHandler.StopsBackfill(task, state.Tasks))
+            return Change(new() { Pause = new() { TaskId = task.Id.Value, UntilMs = UntilMs } }, warnings);
 
-        return Change(new() { Pause = new() { TaskId = task.Id.Value, UntilMs = UntilMs } }) with
-        {
-            Warnings = PauseUntil.WarningsOf(task, UntilMs, state) ?? [],
-        };
+        _tally.Warnings.Add(DebtWarnings.NameOf(task), warnings);
+        return new(RepairOutcome.Known);
     }
 
     private RepairVerdict JudgeResume(TaskRecord task)
@@ -220,7 +219,8 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         return Change(new() { Delete = new() { TaskId = task.Id.Value } });
     }
 
-    private static RepairVerdict Change(TaskCommand command) => new(RepairOutcome.ChangesTask) { Command = command };
+    private static RepairVerdict Change(TaskCommand command, params Wording[] warnings) =>
+        new(RepairOutcome.ChangesTask) { Command = command, Warnings = warnings };
 
     private void NoteDeletedDependent(BulkItem item)
     {
@@ -237,6 +237,8 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
         var (paused, resume) = resumed;
         _pauses.Add(paused);
+        if (paused.IsPausedByRestore && IsDryRun)
+            _restored.Add(paused, resume);
         _tally.Warnings.Add(resume.Warnings ?? []);
         _runsNow += resume.RunsNowMs == 0 ? 0 : 1;
         return shown with { Missed = resume.Missed, RunsNow = Moment.OrNull(resume.RunsNowMs) };

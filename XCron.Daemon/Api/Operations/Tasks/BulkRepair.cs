@@ -180,13 +180,14 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     private IEnumerable<TimeAccount> FindPeriodicDismissals(TaskAccount account)
     {
         var isMeant = NeedsRepair(account) || AsksForRetrying || request.Plan.Has(account.Task.Id);
+        var paused = PausedTimes.Of(state, account).TakeWhile(time => time.ScheduledMs <= _untilMs);
         if (!isMeant)
-            return [];
+            return paused;
 
         // Without until, no time passes the filter below, so the task is only counted as left out.
         if (_untilMs == 0)
             _tally.LeaveOut(LeftOutRuns.Periodic, 1);
-        return account.Unsettled.Where(time => time.ScheduledMs <= _untilMs);
+        return account.Unsettled.Where(time => time.ScheduledMs <= _untilMs).Concat(paused);
     }
 
     /// <summary>A dismissal cannot be undone, so a retrying or expired task needs a request for that state.</summary>

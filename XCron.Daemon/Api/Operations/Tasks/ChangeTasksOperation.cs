@@ -49,7 +49,7 @@ internal sealed class ChangeTasksOperation(
             static (ref json, table, field, body) => RunFilter.ReadRunIds(ref json, table, field, out body.Runs))
         .Flag("all_tasks", "In place of a filter: every task.", static (body, value) => body.MeansAll = value)
         .Flag(
-            "all_pauses", "For a resume by a filter: ends all pauses, although they differ and one has a note.",
+            "all_pauses", "For a resume by a filter: ends all pauses, although they are different.",
             static (body, value) => body.EndsAllPauses = value)
         .Flag(
             "skip_healthy",

@@ -1,26 +1,25 @@
 using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Counts the tasks of a bulk resume by who has paused them and why. A person who ends their own pause of a tenant then
-/// sees that one of its tasks was paused by somebody else.
+/// Counts the tasks of a bulk resume by who has paused them, when and why. A person who ends their own pause of a
+/// tenant then sees that one of its tasks was paused before. The pauses of restores count as one whatever their times
+/// are, and so do those of HTTP 410.
 /// </summary>
 internal sealed class EndedPauses(StateAccess state, Intent intent)
 {
     private const int MaxDescribed = 5;
 
     private readonly Dictionary<EndedPause, Group> _groups = [];
-    private bool _hasNote;
-
-    public bool AreDifferent => _groups.Count > 1;
 
     /// <summary>Whether a person must say which of the pauses end.</summary>
-    public bool NeedChoice => AreDifferent && _hasNote;
+    public bool AreDifferent => _groups.Count > 1;
 
     /// <param name="task">As it was before the resume.</param>
     public void Add(TaskRecord task)
@@ -31,8 +30,8 @@ internal sealed class EndedPauses(StateAccess state, Intent intent)
             PauseUser = ResponseValue.OrNull(task.Pause?.User ?? ""),
             PauseNote = ResponseValue.OrNull(task.Pause?.Note ?? ""),
             PausedUntil = Moment.OrNull(task.Pause?.UntilMs ?? 0),
+            PauseTime = Moment.OrNull(SharedPauses.TimeOf(task)),
         };
-        _hasNote |= pause.PauseNote is not null;
         if (_groups.Count >= ApiLimits.MaxShownTasks && !_groups.ContainsKey(pause))
             pause = new();
 

@@ -10,7 +10,6 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -90,16 +89,14 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
         if (request.UntilMs != 0 && budget.RefuseGrowth(TaskGrowth.PauseEnd) is { } noMemory)
             return noMemory;
 
+        // The warnings are about the pause that the task has now, which another node may just have written.
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.NoMajority;
+        var warnings = key.FindIn(state.Tasks) is { } task ? PauseUntil.WarningsOf(task, request.UntilMs, state) : [];
+
         var pause = new PauseTask { TaskId = key.Id.Value, Name = key.Name ?? "", UntilMs = request.UntilMs };
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Pause = pause }.ToByteArray());
-
-        // A task that was already paused without an end does not take the until.
-        var hasIgnoredUntil = request.UntilMs != 0
-            && key.FindIn(state.Tasks) is { Phase: TaskPhase.Paused, Pause: null or { UntilMs: 0 } };
-        var warnings = hasIgnoredUntil
-            ? [ChangeWarnings.AlreadyPaused]
-            : PauseUntil.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state);
-        return state.ResultOf(key, outcome, warnings);
+        return state.ResultOf(key, outcome, warnings.Length == 0 ? null : warnings);
     }
 }
 

@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
@@ -77,6 +78,11 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         {
             TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs, PauseMs = record.Pause?.TimeMs ?? 0,
         };
+
+        // A second pause keeps the time of the first, so only the end shows it.
+        if (state.Tasks.Version.Has(Rule.PausesAreKept))
+            resume.PauseUntilMs = record.Pause?.UntilMs ?? 0;
+
         var terms = record.Definition.Terms;
         var isPeriodicWithoutDue = terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
         var hasUsedAllRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;

@@ -36,7 +36,7 @@ internal static class WaitingTimes
         var dismissedMs = new RecordAccount(task).DismissedUntilMs;
         while (timeMs != 0 && timeMs <= nowMs && times.Count < limit)
         {
-            if (!task.Skips(timeMs))
+            if (!task.SkipsDue(timeMs))
                 times.Add(timeMs);
 
             // The times up to dismissedMs are dismissed, so jump over all of them at once.

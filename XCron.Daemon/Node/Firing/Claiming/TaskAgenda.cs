@@ -352,10 +352,20 @@ internal sealed class TaskAgenda
         if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
         var hasEntered = Enter(id, _choice.Find(_readyQueues, task.Definition, task.Queue, wait), dueMs);
-        var timerMs = Math.Min(expiryMs, wait.UntilMs);
+        var timerMs = Math.Min(Math.Min(expiryMs, wait.UntilMs), CheckForResumeMs(task));
         if (hasEntered && timerMs != long.MaxValue)
             _wheel.Set(id, _clock.OfWall(timerMs));
     }
+
+    /// <summary>
+    /// In a paused queue, retry.for has no end, so a run has no timer for its last attempt. The resume does not change
+    /// the task. It gives the run all of retry.for again, so a check within half of that time sets the timer early
+    /// enough.
+    /// </summary>
+    private long CheckForResumeMs(TaskRecord task) =>
+        task is { Queue.RetriesFromMs: TaskQueue.Stopped, Runs.IsEmpty: false, RetriesForTime: true }
+            ? _nowMs + Math.Max(1, task.Definition.RetryForMs / 2)
+            : long.MaxValue;
 
     /// <summary>
     /// Whether the next claim sends nothing, and so waits neither for a slot nor for the task's queue. Such a claim
