@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Tests.Cli;
+using XCron.Daemon.Tests.Cli.Backups;
 using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.EndToEnd;
@@ -112,18 +113,49 @@ internal sealed class BackupRecipeTests : DaemonFixture
         Assert.That(await NamesAsync(_old, "type=2"), Is.Empty);
     }
 
+    /// <summary>A program creates orders all the time, and the service takes a second for each call.</summary>
     [Test]
-    public async Task Moving_to_a_new_cluster()
+    [NonParallelizable]
+    public async Task Moving_to_a_new_cluster_under_load_sends_every_accepted_order_once()
     {
+        Receiver.Delay = TimeSpan.FromSeconds(1);
         await using var others = new DaemonGroup();
         var node = await others.StartOneAsync();
-        var recipe = Recipe("http://new").Replace("http://old:8000", _old.HttpAddress);
+        await CreateAsync("sync", 1, "* * * * * *", ""","overlap":"allow","misfire":"fire_all" """);
+        var program = CreateOrdersAsync();
+        await Receiver.WaitForAsync(100);
+        string[] steps = [.. RestoreAdviceTests.MoveSteps().Select(static step => step.Replace("5m", "30s"))];
 
-        await TypeAsync(recipe.Replace("http://new:8000", node.HttpAddress), node);
+        await _old.StopAsync(Eventually.Limit);
+        var cutOff = Daemons.AddIn(_old.Directory, _old.Ports with { Http = Ports.Free().Http });
+        cutOff.Start();
+        await cutOff.WaitUntilReadyAsync();
+        foreach (var step in steps.Where(static step => step.Contains("//old")))
+        {
+            var command = step.Replace("http://old:8100", cutOff.HttpAddress);
+            await Eventually.HoldsAsync(
+                async () => !(await TypeAsync(command, cutOff)).Contains("running"), () => "Tasks are still running.");
+        }
 
-        Assert.That(await NamesAsync(_old, "state=scheduled"), Is.Empty);
-        Assert.That(await NamesAsync(node, "state=scheduled"), Has.Length.EqualTo(4));
+        await cutOff.StopAsync(Eventually.Limit);
+        var stoppedSeconds = NowMs / 1000;
+        foreach (var step in steps.Where(static step => step.Contains("//new")))
+            await TypeAsync(step.Replace("http://new:8000", node.HttpAddress), node);
+        var accepted = await program;
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(!accepted.Except(Receiver.Callbacks.Select(static call => call.Path)).Any()
+                && Seconds().Max() > stoppedSeconds + 30),
+            () => "Some orders were not sent.");
+
+        using var _ = Assert.EnterMultipleScope();
+        var sent = Seconds().Where(second => second <= stoppedSeconds).Order().ToList();
+        var works = Receiver.Callbacks.Select(static call => $"{call.Path} {call.Headers["X-Xcron-Scheduled-Time"]}");
+        Assert.That(works, Is.Unique);
+        Assert.That(sent, Has.Count.EqualTo(stoppedSeconds - sent[0] + 1));
         Assert.That(await NamesAsync(node, "state=paused"), Is.EqualTo(["pay/stopped"]));
+
+        IEnumerable<long> Seconds() =>
+            from call in Receiver.Callbacks where call.Path == "/sync" select call.ScheduledSeconds;
     }
 
     [Test]
@@ -168,6 +200,34 @@ internal sealed class BackupRecipeTests : DaemonFixture
         $$"""
         {"name":"{{name}}","type":{{type}},"format":"{{format}}","callback":{"url":"{{Receiver.Url}}/{{name}}"}{{more}}}
         """);
+
+    /// <summary>Creates orders until the old node refuses one, and returns the paths of the others.</summary>
+    private async Task<List<string>> CreateOrdersAsync()
+    {
+        List<string> accepted = [];
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10), TimeProvider.System);
+        using var http = new HttpClient();
+        while (await timer.WaitForNextTickAsync())
+        {
+            var path = $"/load/{accepted.Count}";
+            var seconds = 1 + (accepted.Count % 20);
+            var task = $$"""{"format":"+{{seconds}}s","callback":{"url":"{{Receiver.Url}}{{path}}"} }""";
+            try
+            {
+                using var body = new StringContent(task);
+                using var answer = await http.PostAsync(new Uri($"{_old.HttpAddress}/xcron/createTask"), body);
+                if (JsonElement.Parse(await answer.Content.ReadAsStringAsync()).GetProperty("code").GetInt32() != 0)
+                    break;
+                accepted.Add(path);
+            }
+            catch (HttpRequestException)
+            {
+                break;
+            }
+        }
+
+        return accepted;
+    }
 
     /// <summary>Runs each line, says yes to each question, and returns the output.</summary>
     private async Task<string> TypeAsync(string script, DaemonProcess node)

@@ -113,7 +113,7 @@ internal sealed class DaemonGroup : IAsyncDisposable
     {
         var directories = _daemons.ConvertAll(static daemon => daemon.Directory);
         await EndAllAsync();
-        foreach (var directory in directories)
+        foreach (var directory in directories.Distinct())
             Directory.Delete(directory, recursive: true);
     }
 
