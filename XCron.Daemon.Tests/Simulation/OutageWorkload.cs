@@ -78,7 +78,7 @@ internal sealed class OutageWorkload(SimulationPlan plan, SimulationWorld world)
         do
         {
             Listed = [];
-            Ask("changeTasks", 0, """{"action":"resume","name_prefix":"order/"}""");
+            Ask("changeTasks", 0, """{"action":"resume","name_prefix":"order/","all_pauses":true}""");
             Ask("setQueue", 0, """{"name":"q","paused":false}""");
             Ask("listTasks?limit=1000", 0, "", data => Listed = data.GetProperty("tasks").EnumerateArray()
                 .ToDictionary(static task => task.GetProperty("name").GetString()!));
