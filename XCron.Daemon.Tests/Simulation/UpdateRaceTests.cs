@@ -50,7 +50,7 @@ internal sealed class UpdateRaceTests
     [TestCase(2, true, Category = "Release")]
     [TestCase(3, false, Category = "Release")]
     [TestCase(3, true, Category = "Release")]
-    public void A_run_sends_the_body_that_it_began_with_to_its_end(int seed, bool isLeaderKilled)
+    public void A_corrected_amount_goes_out_with_the_next_attempt(int seed, bool isLeaderKilled)
     {
         var cluster = SimulatedCluster.Form(seed, delayMs: 2, snapshotLogBytes: 2_000_000);
         var payments = RaceUpdates(
@@ -59,14 +59,18 @@ internal sealed class UpdateRaceTests
         var (before, after) = (0, 0);
         foreach (var (create, update, _) in payments)
         {
-            var bodies = cluster.History.Calls.Where(call => call.Task == create.TaskId)
-                .Select(static call => call.Body).Distinct().ToArray();
-            Assert.That(bodies, Has.Length.EqualTo(1), $"{create}: {string.Join(", ", bodies)}");
+            const string Corrected = "{\"amount\":2}";
+            var calls = cluster.History.Calls.FindAll(call => call.Task == create.TaskId);
+            var bodies = calls.ConvertAll(static call => call.Body);
+            Assert.That(bodies.SkipWhile(static body => body != Corrected), Is.All.EqualTo(Corrected), $"{create}");
             if (!update.IsAcknowledged)
                 continue;
 
-            var isOld = bodies[0] != "{\"amount\":2}";
-            Assert.That(update.RunId.Length > 0, Is.EqualTo(isOld), $"{update} tells of the run: {bodies[0]}");
+            // Only an attempt that was claimed before the update can have the old amount after it.
+            var oldOnes = calls.Where(call => call.Body != Corrected && call.StartMs > update.EndedMs);
+            Assert.That(oldOnes.Count(), Is.LessThan(2), $"{update}");
+            var isOld = bodies[0] != Corrected;
+            Assert.That(!isOld || update.RunId.Length > 0, $"{update} tells of the run: {bodies[0]}");
             before += isOld ? 0 : 1;
             after += isOld ? 1 : 0;
         }

@@ -4,7 +4,6 @@ using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;

@@ -179,7 +179,8 @@ internal sealed class FamilyFinder(ProblemScope scope)
     /// Returns an action for a whole family, or null if it would reach other tasks too. The command includes the team's
     /// prefix, because somebody with a wider key may type the command from a team's alert.
     /// </summary>
-    private NextStep? ActionOf(string action, string verb, Undone what, UndoneFamily family, bool includesUnknown = false)
+    private NextStep? ActionOf(
+        string action, string verb, Undone what, UndoneFamily family, bool includesUnknown = false)
     {
         if (UndoneFilters.Of(what, family) is not { } filter)
             return null;

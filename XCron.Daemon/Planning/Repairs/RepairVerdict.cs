@@ -112,7 +112,7 @@ internal sealed record RepairAsk(RepairAsker Asker)
     /// <summary>Whether the person knows that the work of the runs may be done, and wants them anyway.</summary>
     public bool AcceptsInDoubt { get; init; }
 
-    /// <summary>Whether a person has chosen runs because they have expired, and so accepts that they are late.</summary>
+    /// <summary>Whether a person has asked for expired runs, and so accepts that they are late.</summary>
     public bool AcceptsLate { get; init; }
 
     /// <summary>Whether a run that has succeeded is repeated too. That needs a new id.</summary>

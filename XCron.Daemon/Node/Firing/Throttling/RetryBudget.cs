@@ -13,7 +13,7 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 internal sealed class RetryBudget
 {
     /// <summary>
-    /// So many last attempts (see <see cref="LastAttempt"/>) are free in any second, besides the one free retry.
+    /// So many last attempts (see <c>LastAttempt</c>) are free in any second, besides the one free retry.
     /// </summary>
     public const int MaxExtraPerSecond = 20;
 
