@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.EndToEnd;

@@ -1,5 +1,4 @@
 using XCron.Daemon.Planning;
-using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
