@@ -6,6 +6,12 @@ namespace XCron.Daemon.StatusMessages;
 /// <summary>The words for an attempt that has lost contact with its service: the likely cause, and its mend.</summary>
 internal static class LostContactMessages
 {
+    /// <summary>What has ended the attempt: a gateway or the timeout. Null if the error is of another kind.</summary>
+    public static string? LimitOf(string? error) =>
+        StoredErrors.Find(error, RunErrors.LostContact) is [_, _] ? "gateway"
+        : StoredErrors.Is(error, RunErrors.Timeout) ? "timeout"
+        : null;
+
     /// <summary>Null if the error is of another kind.</summary>
     public static Wording? Of(string? error)
     {

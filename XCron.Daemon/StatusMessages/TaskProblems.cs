@@ -152,10 +152,7 @@ internal static class TaskProblems
     {
         EndTitle = static found => FamilyMessages.TitleOfEnd(found, "are no longer retrying", "已不在重试"),
         Page = static found => PageOfFamily(found, "retrying"),
-
-        // An outage can hide that a job is too long for its gateway, which needs another mend.
-        IsNews = static (found, reported) => HasFurtherService(found, reported)
-            || (LostContactMessages.Of(found.Detail) is not null && LostContactMessages.Of(reported.Detail) is null),
+        IsNews = static (found, reported) => HasFurtherService(found, reported) || NeedsOtherMend(found, reported),
     });
 
     /// <summary>With endpoint, and the limit as detail.</summary>
@@ -247,6 +244,20 @@ internal static class TaskProblems
         var areFew = known.Count < FewServices && reported is { Causes: not null, OtherCauses: 0 };
         return (found.Causes ?? []).Any(cause => cause.Endpoint is { } endpoint
             && !known.Contains(EndpointUrl.OriginOf(endpoint)) && (areFew || cause.Count >= reported.Count));
+    }
+
+    /// <summary>
+    /// An outage can hide that a job is too long for its gateway or its timeout. If a family has both causes, its
+    /// example changes all the time, which is no news.
+    /// </summary>
+    private static bool NeedsOtherMend(Finding found, Finding reported)
+    {
+        if (LostContactMessages.LimitOf(found.Detail) is not { } limit)
+            return false;
+        if (LostContactMessages.LimitOf(reported.Detail) is not { } reportedLimit)
+            return true;
+        return limit != reportedLimit
+            && !(reported.Causes ?? []).Any(cause => LostContactMessages.LimitOf(cause.Error) == limit);
     }
 
     /// <summary>The detail of a paused task is the note of its pause.</summary>

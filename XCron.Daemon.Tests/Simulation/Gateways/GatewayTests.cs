@@ -79,6 +79,25 @@ internal sealed class GatewayTests
     }
 
     [Test]
+    public void So_does_a_sale_behind_a_gateway_that_takes_seconds_to_refuse_a_call([Range(1, 3)] int seed)
+    {
+        const int DownMs = 5 * MinuteMs;
+        var plan = new GatewayPlan(Named("HAProxy for TCP"), Nodes: 3, DownMs + (2 * MinuteMs)) { Seed = seed }
+            .AddSale(200, DownMs / 5, DownMs * 3 / 5).AddDowntime(0, DownMs);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(400));
+    }
+
+    [Test]
+    public void A_person_hears_of_the_gateway_although_an_outage_has_caused_timeouts_before()
+    {
+        var plan = new GatewayPlan(Direct with { LimitMs = 30_000 }, Nodes: 1, 25 * MinuteMs)
+            .AddJob("mail", 10_000, workMs: 40_000, isNightly: false).AddDowntime(0, 200_000, isMachineOff: true);
+
+        Assert.That(Judge(plan).Messages, Has.Some.Contain("callback.timeout").And.Some.Contain("gateway gave up"));
+    }
+
+    [Test]
     public void Orders_go_on_soon_after_a_machine_was_off_for_eight_hours()
     {
         const int DownMs = 8 * HourMs;

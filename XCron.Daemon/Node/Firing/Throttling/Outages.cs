@@ -41,10 +41,11 @@ internal sealed class Outages(ICapacityListener? listener = null)
     {
         var key = ServiceKey.Of(task.Definition);
         var isFirstAttempt = run.FailingSinceMs == attempt.StartMs;
+        var endMs = attempt.EndMs;
         lock (_gate)
         {
-            FindOrAdd(_endpoints, key.Endpoint)?.Failed(run.FailingSinceMs, isFirstAttempt, attempt.EndMs);
-            FindOrAdd(_hosts, key.Host)?.Failed(run.FailingSinceMs, isFirstAttempt, attempt.EndMs);
+            FindOrAdd(_endpoints, key.Endpoint)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, attempt.TookMs);
+            FindOrAdd(_hosts, key.Host)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, attempt.TookMs);
             _hasHistories = true;
         }
     }

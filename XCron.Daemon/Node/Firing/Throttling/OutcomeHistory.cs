@@ -11,6 +11,9 @@ internal sealed class OutcomeHistory
     /// <summary>A busy or flaky service often fails a few calls in a row.</summary>
     private const long MinOutageMs = 3000;
 
+    /// <summary>How fast the runs that have waited are released.</summary>
+    private const int RunsPerMs = 2;
+
     /// <summary>The weight of each first attempt in <see cref="_failureShare"/>.</summary>
     private const double Weight = 1 / 32.0;
 
@@ -23,8 +26,9 @@ internal sealed class OutcomeHistory
     // Since when runs have failed and none has succeeded.
     private long _downSinceMs;
 
-    // How many runs have begun to fail in that time, and when the last of them did.
+    // How many runs have begun to fail in that time, when the last of them did, and how long the slowest failure took.
     private long _downRuns;
+    private long _slowestDownMs;
     private long _newestDownMs;
 
     // A moving average: how likely a first attempt is to fail.
@@ -37,7 +41,7 @@ internal sealed class OutcomeHistory
     public long LastFailureMs { get; private set; }
 
     /// <param name="failingSinceMs">When the first failed attempt of this run began.</param>
-    public void Failed(long failingSinceMs, bool isFirstAttempt, long endMs)
+    public void Failed(long failingSinceMs, bool isFirstAttempt, long endMs, long tookMs)
     {
         LastFailureMs = Math.Max(LastFailureMs, endMs);
         if (isFirstAttempt)
@@ -48,6 +52,7 @@ internal sealed class OutcomeHistory
         _downSinceMs = _downSinceMs == 0 ? sinceMs : Math.Min(_downSinceMs, sinceMs);
         _downRuns += isFirstAttempt ? 1 : 0;
         _newestDownMs = Math.Max(_newestDownMs, sinceMs);
+        _slowestDownMs = Math.Max(_slowestDownMs, tookMs);
     }
 
     /// <summary>Returns whether this success ends an outage.</summary>
@@ -59,9 +64,12 @@ internal sealed class OutcomeHistory
             _firstSuccessMs = endMs;
         _lastSuccessMs = Math.Max(_lastSuccessMs, endMs);
 
-        var outage = new Outage(_downSinceMs, endMs, _downRuns, _newestDownMs);
+        // A node can be busy with calls that began in the outage for as long as such a call takes to fail.
+        var neededMs = Math.Max(_downRuns / RunsPerMs, 2 * _slowestDownMs);
+        var outage = new Outage(_downSinceMs, endMs, _newestDownMs, neededMs);
         _downSinceMs = 0;
         _downRuns = 0;
+        _slowestDownMs = 0;
         _newestDownMs = 0;
         if (outage.FromMs == 0 || outage.LengthMs < MinOutageMs)
             return false;
@@ -97,13 +105,12 @@ internal sealed class OutcomeHistory
     }
 
     /// <summary>A time in which runs have failed and none has succeeded. The default value is none.</summary>
-    /// <param name="Runs">How many runs have begun to fail in it.</param>
-    /// <param name="NewestMs">When the last of them did.</param>
-    private readonly record struct Outage(long FromMs, long EndMs, long Runs, long NewestMs)
+    /// <param name="NewestMs">When the last of its runs began to fail.</param>
+    /// <param name="NeededMs">About how long the nodes need to send them all.</param>
+    private readonly record struct Outage(long FromMs, long EndMs, long NewestMs, long NeededMs)
     {
         private const long MinReplayMs = 300;
         private const long MaxReplayMs = 5000;
-        private const int RunsPerMs = 2;
         private const int MinSpeed = 20;
 
         public long LengthMs => EndMs - FromMs;
@@ -115,12 +122,12 @@ internal sealed class OutcomeHistory
         public bool HasHeldUp(OpenRun run) => FromMs - LengthMs <= run.FailingSinceMs && run.FailingSinceMs < EndMs;
 
         /// <summary>
-        /// The scheduled times of the outage are replayed from its end, in about the time that it takes to send so many
+        /// The scheduled times of the outage are replayed from its end, in about the time that it takes to send its
         /// runs. So the oldest runs go first although each node knows only its own.
         /// </summary>
         public long TurnMs(OpenRun run)
         {
-            var replayMs = Math.Min(Math.Clamp(Runs / RunsPerMs, MinReplayMs, MaxReplayMs), LengthMs / MinSpeed);
+            var replayMs = Math.Min(Math.Clamp(NeededMs, MinReplayMs, MaxReplayMs), LengthMs / MinSpeed);
             var share = Math.Clamp((double)(run.ScheduledMs - FromMs) / Math.Max(1, NewestMs - FromMs), -1, 1);
             return EndMs + (long)(share * replayMs);
         }
