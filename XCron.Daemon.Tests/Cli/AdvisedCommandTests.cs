@@ -56,6 +56,35 @@ internal sealed partial class AdvisedCommandTests : IDisposable
     }
 
     [Test]
+    public async Task Retry_of_a_plain_night_that_is_unresolved()
+    {
+        await _world.CreateAsync("job", Nightly, """ "timezone": "UTC" """);
+        await FailAsync(() => _world.PassHoursAsync(24));
+        await _world.PassHoursAsync(24);
+
+        await FollowStatusAsync("xcron retry ", "2 1 3");
+    }
+
+    [TestCase("\"paused\": true", "resume_all", 3)]
+    [TestCase("\"queue\": \"bank\", \"deadline\": 60", "dismiss_all", 0)]
+    public async Task The_action_for_orders_that_were_not_sent(string options, string action, int calls)
+    {
+        await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
+        foreach (var order in Enumerable.Range(1, 3))
+            await _world.CreateAsync($"order/{order}", "+1s", options);
+        await _world.PassHoursAsync(2);
+        await _world.DoAsync("setQueue", """{"name": "bank", "paused": false}""");
+        await _world.PassAsync(3);
+
+        var step = (await _world.FindingsAsync()).Single().GetProperty("actions").EnumerateArray()
+            .Single(one => one.GetProperty("action").GetString() == action);
+        await TypeAsync(step.GetProperty("command").GetString()!);
+
+        Assert.That(_world.Calls, Has.Count.EqualTo(calls));
+        Assert.That(await _world.FindingsAsync(), Is.Empty);
+    }
+
+    [Test]
     public async Task Resume_of_a_task()
     {
         await _world.CreateAsync("job", Nightly, Watched);

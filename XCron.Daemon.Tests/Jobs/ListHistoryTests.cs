@@ -145,6 +145,19 @@ internal sealed class ListHistoryTests : IDisposable
     }
 
     [Test]
+    public async Task A_person_who_dismisses_a_retrying_run_has_not_started_it()
+    {
+        await _world.CreateAsync("bad", "+1s", """ "retry": {"max_attempts": 2, "min_backoff": 60} """);
+        await _world.PassAsync(20);
+        var time = _world.Calls[0].Time;
+
+        await _world.DoAsync("dismissRun", $$"""{"name": "bad", "scheduled_time": {{time}}, "note": "by phone"}""");
+
+        Assert.That(await RowsAsync("name=bad", "status note"), Is.EquivalentTo(["dismissed by phone", "failed "]));
+        Assert.That(await RowsAsync("status=failed", "start_time end_time"), Is.EqualTo([$"{time} {time}"]));
+    }
+
+    [Test]
     public async Task A_chain_keeps_the_days_of_its_backfill_and_its_skips_across_a_rename()
     {
         var job = Declared("job", "job", "0 4 * * *", $"{Watched}, \"misfire\": \"skip\"");

@@ -97,10 +97,10 @@ internal static class RestoreCommand
                 : Styled.Yellow($"Restored only in part.{LossOf(result.Data)}"));
             if ((source.IsPaused && result.Data.Created > 0) || result.Data.Replaced > 0)
             {
+                Say(cli, "A resume first lists the runs that may have been sent since the backup.");
                 Say(cli, "Paused tasks send nothing. Delete those that must not run any more, and resume the others:");
                 Say(cli, $"  {CommandLines.ListRestored}");
                 Say(cli, $"  {CommandLines.ResumeAllRestored}");
-                Say(cli, "The resume first lists the runs that may have been sent since the backup.");
             }
         }
 

@@ -211,6 +211,7 @@ internal sealed class PrefixGuardTests
         "} for task pay/settle (changed title)")]
     [TestCase(
         "changeTasks", """{"action":"delete","last_run":"failed"}""", "} with action delete for task pay/settle")]
+    [TestCase("runFailed", """{"since":1,"same_id":true}""", "} for task pay/settle")]
     public async Task The_audit_line_names_the_task_and_the_fields_that_changed(string call, string body, string end)
     {
         await _host.PostAsync(call, body);
