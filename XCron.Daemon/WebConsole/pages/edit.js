@@ -146,8 +146,11 @@ class Editor {
   async #update() {
     try {
       const body = { ...this.#request().body, if_revision: this.#stored?.revision };
-      /** @type {{ warnings?: string[] }} */
-      const { warnings: lines = [] } = await post('updateTask', { ...body, dry_run: true });
+
+      // A request that changes nothing gets the warnings that the task has anyway.
+      const unchanged = { task_id: this.id, title: this.#stored?.title ?? null };
+      const [all, standing] = await Promise.all([warningsOf(body), warningsOf(unchanged)]);
+      const lines = all.filter(one => !standing.includes(one));
       const question = { title: words.saveTitle, loss: words.hasWarnings, lines, action: text.action.save };
       if (lines.length > 0 && !await confirmLoss(question)) return undefined;
       const answer = await post('updateTask', body);
@@ -230,3 +233,8 @@ const drawTest = tried => [
   tried.warning && h('p', { class: 'error' }, tried.warning),
   tried.answer && h('pre', { tabindex: 0 }, tried.answer),
 ];
+
+/** @param {object} update @returns {Promise<string[]>} */
+async function warningsOf(update) {
+  return (await post('updateTask', { ...update, dry_run: true })).warnings ?? [];
+}

@@ -149,7 +149,7 @@ public class JobsTest {
 
     /** Declares the task beside a leftover, and returns the problem that remains. */
     private Optional<String> declare(XCronTask.Builder task) throws Exception {
-        client.apply(XCronTaskSet.named("shop").task(XCronTask.cron("old", YEARLY, "/job").build()).build());
+        client.apply(XCronTaskSet.named("shop").task(XCronTask.cron("old", YEARLY, "/old").build()).build());
         XCronTaskSet set = XCronTaskSet.named("shop").task(task.build())
             .task(XCronTask.manual("redo", "/job").asJob().build()).build();
         try (XCronDeclaration declaration = XCronDeclaration.start(client, set, Duration.ofMillis(1))) {
