@@ -140,7 +140,7 @@ internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemon
         foreach (var sample in TaskSamples.All)
         {
             await Upgraded.CallAsync("updateTask", $$"""{"name":"{{sample.Name}}","deadline":600}""");
-            await Upgraded.CallAsync("runTask", $$"""{"name":"{{sample.Name}}"}""");
+            await Upgraded.CallAsync("runTask", $$"""{"name":"{{sample.Name}}","extra":true}""");
             var task = (await Upgraded.GetAsync($"/xcron/queryTask?name={sample.Name}")).GetProperty("data");
             Assert.That(task.GetProperty("deadline").GetInt32(), Is.EqualTo(600));
         }
