@@ -86,7 +86,10 @@ internal sealed class Expectations(ServiceRecord record)
     {
         const double Jitter = 1.2;
         const long FailoverMs = 6 * SecondMs;
+
+        // A node that runs alone cannot know when it died, only when it was back.
         var hasLostContact = _work[run].Any(HasLostContact)
+            || _work[run].Any(work => DeathOf(work)?.ToMs - work.StartMs >= ShortContactMs)
             || record.Downtimes.Exists(down => down.IsSilent && run.DueMs < down.ToMs + TimeoutMs(run));
         if (run.Trait != Trait.Healthy || run.IsQueued || hasLostContact)
             return null;
@@ -134,7 +137,10 @@ internal sealed class Expectations(ServiceRecord record)
             Trait.OutlastsTimeout => ["callback.timeout", "may still be running", "long job"],
             _ => [],
         };
-        var isOverdue = _work[run].Any(work => HasLostContact(work) && work.CallerLeftMs + NoticeMs < record.EndMs);
+
+        // A call that a downtime or a death has ended does not show that its work is too long.
+        var isOverdue = _work[run].Any(work => work.CallerLeftMs < work.EndMs && DeathOf(work) is null
+            && work.CallerLeftMs + NoticeMs < record.EndMs);
         if (words.Length == 0 || !isOverdue)
             return null;
 
@@ -142,6 +148,10 @@ internal sealed class Expectations(ServiceRecord record)
         var isTold = record.Messages.Exists(text => all.All(word => text.Contains(word, StringComparison.Ordinal)));
         return isTold ? null : "nobody was told the cause";
     }
+
+    /// <summary>The death of a node that has ended the call, or null.</summary>
+    private (long FromMs, long ToMs)? DeathOf(StartedWork work) =>
+        record.DeadNodes.FindAll(dead => dead.FromMs == work.CallerLeftMs) is [var death, ..] ? death : null;
 
     private bool IsOpen(StartedWork work) => work.CallerLeftMs is null && work.EndMs > record.EndMs;
 

@@ -17,8 +17,9 @@ internal sealed class GatewayStory
 
     private GatewayStory(GatewayPlan plan)
     {
-        // A long story would take too long with the usual heartbeats, and a single node needs none.
-        var stretch = plan.LengthMs > 2 * GatewayPlan.HourMs ? 60 : plan.Nodes == 1 ? 5 : 1;
+        // A long story would take too long with the usual heartbeats, and a single node needs none. But a node
+        // that looks at its services less often than every 15 s never reports their retries.
+        var stretch = plan.LengthMs > 2 * GatewayPlan.HourMs ? 14 : plan.Nodes == 1 ? 5 : 1;
         _plan = plan;
 
         // With delays, the simulated network reorders the proposals of a follower, which real connections never do.

@@ -48,6 +48,16 @@ internal sealed class GatewayTests
     }
 
     [Test]
+    public void The_last_attempt_of_one_mailing_does_not_start_the_others_again()
+    {
+        var plan = new GatewayPlan(Nginx, Nodes: 1, 25 * HourMs);
+        foreach (var (index, family) in "abcdef".Index())
+            plan.AddJob($"mail{family}", (1 + index) * 5 * MinuteMs, workMs: 90_000, isNightly: false);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(6 * 13));
+    }
+
+    [Test]
     public void A_night_is_not_started_beside_itself_when_its_node_dies(
         [Values(1, 3)] int nodes, [Values] bool isQueued, [Values] bool losesPower)
     {
@@ -86,6 +96,16 @@ internal sealed class GatewayTests
             .AddSale(200, DownMs / 5, DownMs * 3 / 5).AddDowntime(0, DownMs);
 
         Assert.That(Judge(plan).Work, Has.Count.EqualTo(400));
+    }
+
+    [Test]
+    public void So_does_a_sale_behind_a_gateway_whose_errors_have_Retry_After([Range(1, 3)] int seed)
+    {
+        const int DownMs = 200_000;
+        var plan = new GatewayPlan(Named("Varnish"), Nodes: 3, DownMs + (2 * MinuteMs)) { Seed = seed }
+            .AddSale(20, DownMs / 5, DownMs * 3 / 5).AddDowntime(0, DownMs);
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(40));
     }
 
     [Test]

@@ -43,13 +43,15 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
     }
 
     /// <summary>
-    /// Whether the service or its worker has forbidden a retry. The log does not say so, but nothing else lets a run
-    /// fail at an attempt while retry.for has time left.
+    /// Whether the service or its worker has forbidden a retry. The log does not say so. But only that and a lost
+    /// contact let a run fail at an attempt while retry.for has time left.
     /// </summary>
     private static bool HasFinalAnswer(TaskRecord task, OpenRun open, FinishedRun run)
     {
         var endsWithAttempt = open.State is RunState.Claimed or RunState.Accepted;
         if (run.Status != RunStatus.Failed || !endsWithAttempt || !task.RetriesForTime)
+            return false;
+        if (AttemptFailure.MayWorkUntilMs(task, run) != 0)
             return false;
 
         // Ask until when a further attempt could have begun. For a first attempt or a retry by hand, RetrySinceMs is

@@ -42,10 +42,13 @@ internal sealed class Outages(ICapacityListener? listener = null)
         var key = ServiceKey.Of(task.Definition);
         var isFirstAttempt = run.FailingSinceMs == attempt.StartMs;
         var endMs = attempt.EndMs;
+
+        // The run can take no turn during its attempt, nor during a Retry-After.
+        var busyMs = Math.Max(attempt.TookMs, run.EarliestRetryMs - endMs);
         lock (_gate)
         {
-            FindOrAdd(_endpoints, key.Endpoint)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, attempt.TookMs);
-            FindOrAdd(_hosts, key.Host)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, attempt.TookMs);
+            FindOrAdd(_endpoints, key.Endpoint)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
+            FindOrAdd(_hosts, key.Host)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
             _hasHistories = true;
         }
     }

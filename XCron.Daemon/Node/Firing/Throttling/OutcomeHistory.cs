@@ -41,7 +41,8 @@ internal sealed class OutcomeHistory
     public long LastFailureMs { get; private set; }
 
     /// <param name="failingSinceMs">When the first failed attempt of this run began.</param>
-    public void Failed(long failingSinceMs, bool isFirstAttempt, long endMs, long tookMs)
+    /// <param name="busyMs">How long the attempt has kept its run from a further one.</param>
+    public void Failed(long failingSinceMs, bool isFirstAttempt, long endMs, long busyMs)
     {
         LastFailureMs = Math.Max(LastFailureMs, endMs);
         if (isFirstAttempt)
@@ -52,7 +53,7 @@ internal sealed class OutcomeHistory
         _downSinceMs = _downSinceMs == 0 ? sinceMs : Math.Min(_downSinceMs, sinceMs);
         _downRuns += isFirstAttempt ? 1 : 0;
         _newestDownMs = Math.Max(_newestDownMs, sinceMs);
-        _slowestDownMs = Math.Max(_slowestDownMs, tookMs);
+        _slowestDownMs = Math.Max(_slowestDownMs, busyMs);
     }
 
     /// <summary>Returns whether this success ends an outage.</summary>
