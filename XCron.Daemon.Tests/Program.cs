@@ -4,6 +4,7 @@ using XCron.Daemon.Tests.Fuzzing;
 using XCron.Daemon.Tests.Manual;
 using XCron.Daemon.Tests.Simulation;
 using XCron.Daemon.Tests.Simulation.AlertDays;
+using XCron.Daemon.Tests.Simulation.Crowds;
 using XCron.Daemon.Tests.Simulation.Gateways;
 using XCron.Daemon.Tests.Soak;
 using XCron.Daemon.Tests.Upgrades;
@@ -35,7 +36,9 @@ internal static class Program
             case ["alert-days", .. var options] when AlertDaysCommand.Parse(options) is { } command:
                 return command.Run();
             case ["gateways", var first, var count]:
-                return GatewaysCommand.Run(first, count);
+                return SeedsCommand.Run(GatewayStory.Judge, first, count);
+            case ["crowds", var first, var count]:
+                return SeedsCommand.Run(CrowdStory.Judge, first, count);
             case ["fuzz", .. var options] when FuzzCommand.Parse(options) is { } command:
                 return await command.RunAsync();
             case ["screenshots", var address, var folder]:
@@ -56,7 +59,7 @@ internal static class Program
                 await Console.Error.WriteLineAsync(SoakOptions.Usage);
                 await Console.Error.WriteLineAsync(SimulateCommand.Usage);
                 await Console.Error.WriteLineAsync(AlertDaysCommand.Usage);
-                await Console.Error.WriteLineAsync(GatewaysCommand.Usage);
+                await Console.Error.WriteLineAsync(SeedsCommand.Usage);
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
                 await Console.Error.WriteLineAsync(Reference.Usage);

@@ -105,18 +105,36 @@ internal sealed class RunFailedEndpointTests
         Assert.That(answer.Text, Does.Contain("must be an array of 1 to 100000 run ids"));
     }
 
+    [Test]
+    public async Task With_full_memory_a_failed_task_can_be_mended_and_retried_and_a_healthy_one_cannot_grow()
+    {
+        const string Longer = """ "callback":{"url":"http://another-host.test/x"} """;
+        await FailAsync("healthy", "http://a.test/x", "pay", times: 0);
+        await FailAsync("failed", "http://a.test/x", "pay", times: 3);
+        _host.MaxTaskBytes = _state.TaskBytes * 9 / 10;
+
+        var ofHealthy = await _host.PostAsync("/xcron/updateTask", $$"""{"name":"healthy",{{Longer}}}""");
+        var ofFailed = await _host.PostAsync("/xcron/updateTask", $$"""{"name":"failed",{{Longer}}}""");
+        var retry = await _host.PostAsync(Call, """{"queue":"pay"}""");
+
+        Assert.That((ofHealthy.Code, ofFailed.Code), Is.EqualTo((1051, 0)));
+        Assert.That(retry.Data.GetProperty("started").GetInt32(), Is.EqualTo(3));
+    }
+
     [TestCase(RejectReason.DiskFull, 1052, "disk_full")]
     [TestCase(RejectReason.NoLeader, 1050, "partly_written")]
     public async Task A_call_that_fails_halfway_says_how_many_runs_it_has_started(
         RejectReason ending, int code, string reason)
     {
-        await FailAsync("a", "http://a.test/x", "pay", times: 3);
-        _host.Replica.EndingAfter = (_host.Replica.Proposed.Count + 2, new ProposeOutcome.Rejected(ending));
+        // A write has 256 runs.
+        for (var task = 0; task < 257; task++)
+            await FailAsync($"a{task}", "http://a.test/x", "pay", times: 1);
+        _host.Replica.EndingAfter = (_host.Replica.Proposed.Count + 1, new ProposeOutcome.Rejected(ending));
 
         var answer = await _host.PostAsync(Call, """{"queue":"pay"}""");
 
         Assert.That((answer.Code, answer.Reason), Is.EqualTo((code, reason)));
-        Assert.That(answer.Text, Does.Contain("2 runs were started"));
+        Assert.That(answer.Text, Does.Contain("256 runs were started"));
     }
 
     [Test]

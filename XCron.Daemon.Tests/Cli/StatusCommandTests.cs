@@ -18,8 +18,9 @@ internal sealed class StatusCommandTests : CommandFixture
 
         for (var number = 0; number < 8; number++)
         {
-            await CreateAsync($"shop/{number}", "/fail");
-            await Pipe.RunAsync("run", $"shop/{number}", "--wait");
+            // These names are of no family.
+            await CreateAsync($"shop/a{number}/b{number}", "/fail");
+            await Pipe.RunAsync("run", $"shop/a{number}/b{number}", "--wait");
         }
 
         var misspelt = await Pipe.RunAsync("queue", "pause", "smss");
@@ -43,6 +44,23 @@ internal sealed class StatusCommandTests : CommandFixture
             json.GetProperty("problems").EnumerateArray().Select(problem => problem.GetProperty("kind").GetString()),
             Does.Contain("tasks_failing").And.Not.Contain("queue_paused"));
         Assert.That((await Pipe.RunAsync("queue", "list")).Lines[^1], Does.Match("^sms +active .* 3 +- +-$"));
+    }
+
+    [Test]
+    [Order(1)]
+    public async Task Many_failing_tasks_without_alerts_take_five_lines()
+    {
+        for (var number = 0; number < 8; number++)
+        {
+            await CreateAsync($"shop/a{number}/b{number}", "/fail", """ "alert": false, """);
+            await Pipe.RunAsync("run", $"shop/a{number}/b{number}", "--wait");
+        }
+
+        var lines = (await Pipe.RunAsync("status")).Output.Split('\n').TakeWhile(static line => line != "").ToArray();
+        await PostAsync("changeTasks", """{"action": "delete", "name_prefix": "shop/"}""");
+
+        Assert.That(lines[0], Is.EqualTo("Everything is all right."));
+        Assert.That(lines[1..], Has.Length.EqualTo(5).And.One.Contain("and 5 more"));
     }
 
     [TestCase("calendar_ending", "Calendar cn has dates only through 2030-12-31")]

@@ -115,7 +115,7 @@ internal sealed class RunDetailsTests : IDisposable
 
     [TestCase(Every10, "+a -b +c -d -e +f", "f e")]
     [TestCase(Every10, "-a +b +c", "c a")]
-    [TestCase("+10s", "+a", "")]
+    [TestCase("+10s", "+a", "a")]
     public async Task The_latest_success_and_the_latest_failure_keep_their_answers(
         string format, string results, string answers)
     {

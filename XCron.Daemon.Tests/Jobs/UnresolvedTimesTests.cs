@@ -315,7 +315,7 @@ internal sealed class UnresolvedTimesTests : IDisposable
     }
 
     [Test]
-    public async Task Status_counts_the_tasks_that_it_does_not_list_and_their_alerts_stay_open()
+    public async Task Status_counts_the_tasks_that_it_does_not_list()
     {
         for (var number = 0; number < 25; number++)
             await _world.CreateAsync($"job{number}", Daily, Plain);
@@ -325,7 +325,25 @@ internal sealed class UnresolvedTimesTests : IDisposable
         var findings = await _world.FindingsAsync();
         Assert.That(findings, Has.Length.EqualTo(21));
         Assert.That(findings[^1].GetProperty("message").GetString(), Does.StartWith("10 further runs are unresolved"));
-        Assert.That(AlertsOf("").Count(static found => found.Severity == Severity.Suspended), Is.EqualTo(5));
+    }
+
+    [Test]
+    public async Task The_lost_nights_of_a_family_are_one_problem_whose_command_reaches_only_them()
+    {
+        for (var number = 0; number < 25; number++)
+            await _world.CreateAsync($"billing/{number}", Daily, Plain);
+        await _world.CreateAsync("pay/settle", Daily, Plain);
+        await RunAsync(day: 2);
+
+        var family = (await _world.FindingsAsync())[0];
+        var plan = await _world.DoAsync(
+            "changeTasks", """{"action": "retry", "family": "billing/*", "type": 1, "dry_run": true}""");
+
+        Assert.That(family.GetProperty("message").GetString(), Does.StartWith("50 runs of billing/* are unresolved"));
+        Assert.That(
+            family.GetProperty("next").GetProperty("command").GetString(),
+            Is.EqualTo("xcron retry --family 'billing/*' --type periodic --dry-run"));
+        Assert.That(plan.GetProperty("changed").GetInt32(), Is.EqualTo(25));
     }
 
     private static JobWorld NewWorld(ClusterVersion version = ClusterVersions.Newest) =>

@@ -39,6 +39,9 @@ internal sealed class AlertHook
     /// <summary>Gets the command of each incident in a message.</summary>
     public Action<Advice>? Reader { get; set; }
 
+    /// <summary>Gets each message at the moment in which it is sent.</summary>
+    public Action<SchedulerProcess, JsonElement>? Heard { get; set; }
+
     /// <summary>Puts this address into the configuration, and restarts the processes that are running.</summary>
     public void Begin()
     {
@@ -53,6 +56,7 @@ internal sealed class AlertHook
     public Task<HttpResponseMessage> AnswerAsync(SchedulerProcess sender, Uri url, string body)
     {
         Messages.Add((_world.History.NowMs, url.AbsolutePath[1..], JsonElement.Parse(body)));
+        Heard?.Invoke(sender, Messages[^1].Body);
         _world.History.Alerts.Add((_world.History.NowMs, body));
         if (Options.To.Count == 1)
             NoteCall(sender);

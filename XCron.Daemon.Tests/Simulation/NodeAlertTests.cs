@@ -144,6 +144,26 @@ internal sealed class NodeAlertTests
     }
 
     [Test]
+    public void Hanging_tasks_without_alerts_page_nobody_until_they_delay_another_task_and_then_the_host_is_named()
+    {
+        Begin();
+        _cluster.World.Target.Shop = static _ => (0, 0);
+        Create(2000, dueInMs: 3000, wantsAlerts: false);
+        _cluster.GoOn(200_000);
+        var status = _cluster.Ask("status?", 0, "");
+        _cluster.GoOn(1000);
+        var alertsOfQuiet = Alerts();
+
+        Create(30, dueInMs: 3000);
+        _cluster.GoOn(100_000);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((alertsOfQuiet, status.Data.GetProperty("ok").GetBoolean()), Is.EqualTo(("", true)));
+        Assert.That($"{status.Data.GetProperty("notices")}", Does.Contain("sends runs late to http://shop1.test"));
+        Assert.That(Texts(), Is.Not.Empty.And.All.Contain("sends runs late to http://shop1.test"));
+    }
+
+    [Test]
     public void Status_has_the_present_lateness_and_a_reminder_has_no_old_one()
     {
         Begin(remindAfter: TimeSpan.FromMinutes(2));
@@ -228,13 +248,14 @@ internal sealed class NodeAlertTests
             machine.TryStart();
     }
 
-    private void Create(int count, long dueInMs)
+    private void Create(int count, long dueInMs, bool wantsAlerts = true)
     {
         var due = (_cluster.NowMs + dueInMs) / 1000;
+        var alert = wantsAlerts ? "true" : "false";
         foreach (var numbers in Enumerable.Range(_created + 1, count).Chunk(1000))
         {
             var tasks = numbers.Select(number => $$$"""
-                {"type":2,"format":"{{{due}}}","name":"{{{Shop}}}{{{number}}}",
+                {"type":2,"format":"{{{due}}}","name":"{{{Shop}}}{{{number}}}","alert":{{{alert}}},
                  "callback":{"url":"http://shop1.test/{{{number}}}","timeout":600}}
                 """);
             _cluster.Ask("createTasks", 0, $$"""{"tasks":[{{string.Join(',', tasks)}}]}""");

@@ -52,6 +52,23 @@ internal sealed class RetryAlertTests
     }
 
     [Test]
+    public void An_all_clear_does_not_describe_the_failure()
+    {
+        FailIf(_ => Second < 30);
+        Create(1, """ "retry":{"max_attempts":1} """);
+        GoOnTo(40);
+
+        Ask("runTask", """{"name":"shop/1","extra":true}""");
+        GoOnTo(70);
+
+        string[] failure = ["work", "http_status"];
+        Assert.That(Alerts(), Is.EqualTo("task_failing, end of task_failing"));
+        Assert.That(
+            Incidents().Select(one => one.EnumerateObject().Count(field => failure.Contains(field.Name))),
+            Is.EqualTo([2, 0]));
+    }
+
+    [Test]
     public void A_long_job_whose_workers_keep_dying_alerts_once()
     {
         _cluster.World.Target.Shop = static _ => (202, 10);

@@ -199,6 +199,7 @@ internal sealed class SchedulerProcess : IDisposable
         Certificates = () => _machine.Certificates,
         Targets = _world.Target.DoorOf(this),
         Start = StartBeside,
+        ProblemLimits = _world.ProblemLimits,
         PollInterval = _world.Timeouts.Look,
         LongestSleepMs = _world.Timeouts.LongestSleepMs,
     };

@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Overview;
 using XCron.Raft;
 using XCron.Raft.Runtime;
 using XCron.Raft.Tests.Simulation;
@@ -58,6 +59,9 @@ internal sealed class SimulationWorld
 
     /// <summary>Gets the alerts of the processes that start from now on; null for none.</summary>
     public AlertHook? Alerts { get; set; }
+
+    /// <summary>For the processes that start from now on.</summary>
+    public ProblemLimits ProblemLimits { get; set; } = ProblemLimits.Default;
 
     public Membership Initial { get; }
 

@@ -3,6 +3,7 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
+
 using static XCron.Daemon.Tests.State.StateFixture;
 
 namespace XCron.Daemon.Tests.State;
@@ -13,7 +14,7 @@ internal sealed class IncidentTableTests
     private const ulong Ops = 77;
     private const ulong Chat = 88;
 
-    private readonly StateFixture _fixture = new();
+    private StateFixture _fixture = new();
 
     private AlertState Alerts => _fixture.State.Alerts;
 
@@ -131,8 +132,9 @@ internal sealed class IncidentTableTests
     }
 
     [Test]
-    public void Tasks_beyond_the_limit_are_counted_and_have_a_place_once_others_were_told_of()
+    public void In_old_logs_tasks_beyond_the_limit_are_counted_and_have_a_place_once_others_were_told_of()
     {
+        _fixture = new(ClusterVersion.V011);
         Tell(Ops, upTo: 0);
         Tell(Chat, upTo: 0); // It is down from now on.
         for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
@@ -153,8 +155,9 @@ internal sealed class IncidentTableTests
     }
 
     [Test]
-    public void A_task_that_begins_to_fail_is_news_although_the_table_is_full_of_tasks_that_keep_failing()
+    public void In_old_logs_a_task_that_begins_to_fail_is_news_although_the_table_is_full_of_tasks_that_keep_failing()
     {
+        _fixture = new(ClusterVersion.V011);
         Tell(Ops, upTo: 0);
         for (var id = 1; id <= IncidentRoom.MaxTasks + 1; id++)
         {
@@ -176,8 +179,9 @@ internal sealed class IncidentTableTests
     }
 
     [Test]
-    public void A_second_flood_is_counted_too_and_a_task_that_fails_again_after_it_is_named()
+    public void In_old_logs_a_second_flood_is_counted_too_and_a_task_that_fails_again_after_it_is_named()
     {
+        _fixture = new(ClusterVersion.V011);
         Tell(Ops, upTo: 0);
         _fixture.Create(6000, name: "keeps failing");
         RunOnce(6000, AttemptOutcome.Failed, 1000);
@@ -261,6 +265,35 @@ internal sealed class IncidentTableTests
     public void An_incident_of_a_newer_version_stops_this_node() => Assert.That(
         () => _fixture.Apply(TaskCommands.EncodeIncident(new ReportIncident { Kind = (IncidentKind)99 })),
         Throws.TypeOf<InvalidDataException>());
+
+    [Test]
+    public void A_family_has_its_share_of_the_table_and_no_open_incident_is_replaced()
+    {
+        Tell(Ops, upTo: 0);
+        for (var id = 1; id <= 12 * 150; id++)
+        {
+            _fixture.Create(id, name: $"job{(id - 1) / 150}/{id}");
+            RunOnce(id, AttemptOutcome.Failed, 1000);
+            Tell(Ops, upTo: Alerts.News);
+        }
+
+        var families = Alerts.Incidents.CountBy(static incident => incident.Name.Split('/')[0]);
+        Assert.That(families, Is.EqualTo(Enumerable.Range(0, 10).Select(n => KeyValuePair.Create($"job{n}", 100))));
+    }
+
+    [Test]
+    public void An_order_replaces_a_finished_one_only_when_an_address_has_received_that()
+    {
+        Tell(Ops, upTo: 0);
+        for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
+            FailOneShot(id);
+        Assert.That(Alerts.Incidents[^1].Subject, Is.EqualTo(IncidentRoom.MaxTasks));
+
+        Tell(Ops, upTo: Alerts.News);
+        FailOneShot(5000);
+
+        Assert.That((Alerts.Incidents[0].Subject, Alerts.Incidents[^1].Subject), Is.EqualTo((2, 5000)));
+    }
 
     private void RunOnce(long id, AttemptOutcome outcome, long atMs)
     {

@@ -6,6 +6,7 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -52,6 +53,55 @@ internal sealed class TaskGrowthTests
             Assert.That(taken, Is.GreaterThan(counted / 3), "not much more is counted than it can take");
     }
 
+    [Test]
+    [Category("Slow")]
+    public void An_outage_fits_into_what_is_counted_for_the_tasks([Values] bool isPeriodic)
+    {
+        var log = new SchedulerState();
+        Apply(log, Sessions.Renew(Self));
+        for (var id = 1; id <= Count; id++)
+            Create(log, new TaskId((long)id << 22), isPeriodic);
+        var counted = log.TaskBytes;
+
+        // The service first hangs behind its gateway, and then the gateway is gone too.
+        for (var attempt = 1; attempt <= 4; attempt++)
+        {
+            for (var id = 1; id <= Count; id++)
+                Fail(log, new TaskId((long)id << 22), attempt);
+        }
+
+        Assert.That(log.Counters.Retrying, Is.EqualTo(Count));
+        Assert.That(log.TaskBytes / Count, Is.LessThanOrEqualTo(counted / Count).And.GreaterThan(counted / Count / 2));
+    }
+
+    private static void Fail(SchedulerState log, TaskId id, int attempt)
+    {
+        var record = log.Find(id)!;
+        var nowMs = StartMs + 60_000 + (attempt * 2000);
+        var claim = new ClaimRun { TaskId = id.Value, Revision = record.Revision, Action = ClaimAction.Retry };
+        if (attempt == 1)
+        {
+            claim.Action = ClaimAction.Start;
+            claim.ScheduledMs = record.NextDueMs;
+            claim.NextDueMs = record.Definition.Type == TaskType.Periodic ? record.NextDueMs + 86_400_000 : 0;
+        }
+        else
+        {
+            claim.RunSequence = record.RunSequence;
+        }
+
+        Apply(log, TaskCommands.EncodeClaims(Self, nowMs, [claim]));
+        var finish = new FinishAttempt
+        {
+            TaskId = id.Value, RunSequence = log.Find(id)!.RunSequence, Attempt = attempt,
+            Outcome = AttemptOutcome.Failed, StartMs = nowMs, EndMs = nowMs + 12, RetryAtMs = nowMs + 1000,
+            EarliestRetryMs = nowMs + 12, Address = "10.20.30.40", HttpStatus = attempt == 1 ? 504 : 0,
+            Error = attempt == 1 ? "HTTP 504, contact lost after 60 s" : "connection refused",
+            Work = (int)(attempt == 1 ? Work.Unknown : Work.NotStarted),
+        };
+        Apply(log, TaskCommands.EncodeFinish(Self, [finish]));
+    }
+
     private static void Create(SchedulerState log, TaskId id, bool isPeriodic)
     {
         var definition = isPeriodic ? Sample.Periodic("* * * * *") : Sample.OneShot();
@@ -81,5 +131,4 @@ internal sealed class TaskGrowthTests
         var entry = new LogEntry(new LogIndex(1), new Term(1), EntryKind.Command, command);
         state.Apply([entry], new ApplyResult[1]);
     }
-
 }

@@ -125,8 +125,16 @@ internal sealed class MessagePageTests
         Of("data_lost", "/backups/xcron-5f2c81d0-1-00000042-20270103T170000Z.jsonl.gz", "5f2c81d0"),
         Of("data_lost", name: null),
         Of("outage"), Of("calendar_ending", "2026-12-31", "cn"), Of("queue_paused", name: "bank"),
-        Of("times_waiting") with { WaitsFor = Runs[0] }, Of("runs_outstanding") with { Run = Runs[10] },
-        Of("tasks_failing") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
+        Of("times_waiting") with { WaitsFor = Runs[0] },
+        Of("runs_outstanding", name: "pay/transfer") with { Run = Runs[10] },
+        Of("tasks_failing", name: "pay/transfer") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
+        OfCustomers("tasks_failing") with { Run = Runs[1], Error = "connection refused" },
+        OfCustomers("tasks_failing") with { Run = Runs[1], Causes = SeveralCauses, More = true },
+        OfCustomers("runs_unresolved") with { Run = Runs[1] }, OfCustomers("runs_outstanding") with { Run = Runs[10] },
+        OfCustomers("runs_retrying") with { Endpoint = "http://shop/sync", Detail = "HTTP 500", Answer = "locked" },
+        OfCustomers("times_waiting") with { WaitsFor = Runs[0] },
+        OfCustomers("backfill_stopped") with { Backfill = Backfill with { StoppedBy = "pause" } },
+        Of("runs_late") with { Seconds = 75, Endpoint = "http://shop" },
         Of("runs_unresolved") with { Run = Runs[1] }, Of("runs_unresolved") with { Rest = true },
         Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" },
         Of("runs_retrying", name: null) with { Endpoint = "http://shop/orders/*/cancel" },
@@ -230,6 +238,9 @@ internal sealed class MessagePageTests
 
     private static TaskTime With(TaskTime run, string action, string command = "get pay/transfer") =>
         run with { Next = new() { Action = action, Command = $"xcron {command}" } };
+
+    private static Finding OfCustomers(string kind) =>
+        Of(kind, name: "customer/*/sync") with { Family = "customer/*/sync", Type = 1, Count = 3000 };
 
     private static Finding OfFamily(string kind, string action, string verb) => Of(kind, name: "order/*/cancel") with
     {

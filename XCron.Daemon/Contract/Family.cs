@@ -4,8 +4,8 @@ using System.Text;
 namespace XCron.Daemon.Contract;
 
 /// <summary>
-/// The family of a one-time task is its name with * in place of each id, such as order/*/cancel. A task without a name
-/// goes by its URL, whose host stays as it is. Families are derived whenever they are needed, and never stored.
+/// The family of a task is its name with * in place of each id, such as order/*/cancel. A task without a name goes by
+/// its URL, whose host stays as it is. Families are derived whenever they are needed, and never stored.
 /// </summary>
 internal static class Family
 {

@@ -85,7 +85,8 @@ internal record RunResponse
     [Description("The IP address that the last failed attempt went to. Missing behind a proxy.")]
     public string? Address { get; init; }
 
-    [Description("The beginning of the response, if it is text: of the latest failed run and the latest success.")]
+    [Description("The beginning of the response, if it is text: of the latest failed run and the latest success."
+        + " The success of a one-time task keeps 128 bytes.")]
     public string? Answer { get; init; }
 
     [Description("Says that xcron hung up, because the response was still open at the timeout.")]

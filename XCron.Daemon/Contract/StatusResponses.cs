@@ -46,6 +46,9 @@ internal sealed record Finding : IExplained
     [Description("In place of family, if the item joins several: the value for the filter match.")]
     public string? Match { get; init; }
 
+    [Description("It is 1 if family or match is of periodic tasks. A filter then needs this type too.")]
+    public int? Type { get; init; }
+
     [Description("Whether it only counts what the other items of its kind have no place for.")]
     public bool Rest { get; init; }
 
@@ -61,6 +64,12 @@ internal sealed record Finding : IExplained
 
     [Description(FailureCause.OthersDescription)]
     public long OtherCauses { get; init; }
+
+    [Description("For runs_retrying: the beginning of the service's response to a recent attempt.")]
+    public string? Answer { get; init; }
+
+    [Description("For a notice: whether its tasks have \"alert\": false.")]
+    public bool WithoutAlert { get; init; }
 
     [Description("For runs_retrying: whether xcron holds retries back, to spare the service.")]
     public bool Sparing { get; init; }
@@ -99,7 +108,7 @@ internal sealed record Finding : IExplained
     public string? Peer { get; init; }
 
     [Description("For runs_retrying and runs_waiting: the URL of one of the runs, without its query and with * for "
-        + "ids.")]
+        + "ids. For runs_late: the host whose slots are all taken, if most late runs wait for it.")]
     public string? Endpoint { get; init; }
 
     [Description("The cause or error, the names of settings, or a number.")]
@@ -151,6 +160,12 @@ internal sealed record Finding : IExplained
     /// <summary>If several problems have the kind in CausedBy, the cause is the problem about this task.</summary>
     internal string? CauseTaskId { get; init; }
 
+    /// <summary>The name of that task, because a problem about a family does not list all its tasks.</summary>
+    internal string? CauseTaskName { get; init; }
+
+    /// <summary>Whether it is about a family or the rest. A run that it has is then only an example.</summary>
+    internal bool IsOfMany => Rest || (Family ?? Match) is not null;
+
     /// <summary>The family, even if only one task is concerned, so that a second task joins the incident.</summary>
     internal string? FamilyKey { get; init; }
 
@@ -163,6 +178,12 @@ internal sealed record Finding : IExplained
     /// For kinds that a pause suspends: all runs that are not done and not paused, even if Count leaves some out.
     /// </summary>
     internal long? ActiveCount { get; init; }
+
+    /// <summary>How many of the counted runs are a reason for an alert, if not all are.</summary>
+    internal long? ProblemCount { get; init; }
+
+    /// <summary>The causes of these runs.</summary>
+    internal IReadOnlyList<FailureCause>? ProblemCauses { get; init; }
 
     /// <summary>The id of the member that has the problem, for kinds that not only the watcher reports.</summary>
     internal ulong NodeId { get; init; }

@@ -64,6 +64,9 @@ internal sealed class ClusterView(
 
     public bool IsAlone => raft.IsAlone;
 
+    /// <summary>How long the oldest unsent run has been due. 0 if only tasks with "alert": false are late.</summary>
+    public long OldestOverdueMs => Lateness.Verdict.AreAllQuiet ? 0 : Firing.OldestOverdueMs;
+
     public bool IsUpToDate => readiness.IsUpToDate;
 
     public bool MayHaveLostData => Backups is { Loss.IsUndecided: true } || Read().Lost.Any();
@@ -233,8 +236,10 @@ internal sealed class ClusterView(
             Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
             Certificates = { certificates.ToDictionary(static one => one.Setting, static one => one.EndMs) },
             CertificateStarts = { certificates.ToDictionary(static one => one.Setting, static one => one.StartMs) },
-            OldestOverdueMs = Firing.OldestOverdueMs,
-            LateMs = lateness.LateMs,
+            OldestOverdueMs = OldestOverdueMs,
+            LateMs = lateness.AreAllQuiet ? 0 : lateness.LateMs,
+            QuietLateMs = lateness.AreAllQuiet ? lateness.LateMs : 0,
+            FullHost = lateness.FullHost ?? "",
             MayBeLate = lateness.IsUnknown,
             MissedServices = Handover.MissedServices ?? "",
             Backups = Backups is null ? null : ConditionOf(Backups),

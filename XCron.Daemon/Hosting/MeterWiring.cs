@@ -43,9 +43,6 @@ internal static class MeterWiring
         metrics.ObserveQueue("attempts_waiting", () => firing.Figures.AttemptsWaiting);
         metrics.ObserveQueue("attempts_in_flight", () => firing.Figures.AttemptsInFlight);
         metrics.ObserveQueue("results", () => firing.Figures.ResultsWaiting);
-        metrics.ObserveGauge(
-            "xcron.run.oldest_overdue", "s", "How long the oldest unsent run has been due.",
-            () => (double?)(firing.OldestOverdueMs / 1000.0));
         metrics.ObserveByTag(
             "xcron.endpoints.in_trouble", "{endpoint}", "Endpoints to which this node sends less than is due.",
             "state", () => EndpointsByState(firing.Endpoints.CountInTrouble()));
@@ -101,9 +98,13 @@ internal static class MeterWiring
             "name", watched.Outstanding);
     }
 
-    public static void Observe(DaemonMetrics metrics, ProblemScope scope, IClusterView cluster, Readiness readiness)
+    public static void Observe(DaemonMetrics metrics, ProblemScope scope, ClusterView cluster, Readiness readiness)
     {
         var finders = new Finders(scope);
+        metrics.ObserveGauge(
+            "xcron.run.oldest_overdue", "s",
+            "How long the oldest unsent run has been due. It is 0 while only tasks without alerts are late.",
+            () => (double?)(cluster.OldestOverdueMs / 1000.0));
         metrics.ObserveByTag(
             "xcron.cluster.member", "{node}", "Always 1. The label has the id of this node's cluster.", "cluster_id",
             () => cluster.ClusterId is { } id ? [(id.ToString(), 1L)] : []);

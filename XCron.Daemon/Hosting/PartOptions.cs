@@ -83,7 +83,7 @@ internal static class PartOptions
         MaxUncommittedBytes = MemoryShares.UncommittedLog,
     };
 
-    public static FiringOptions Firing(XCronOptions options, Surroundings around, Func<bool> isSpaceScarce) => new()
+    public static FiringOptions Firing(XCronOptions options, Surroundings around, TaskMemory memory) => new()
     {
         MisfireThreshold = options.Get(Settings.MisfireThreshold),
         ClockPatience = SteadyTime.Patience,
@@ -95,7 +95,8 @@ internal static class PartOptions
         ExpectsHttps = around.ExpectsHttps,
         MaxConcurrentBytes = MemoryShares.Callbacks,
         MaxDue = MemoryShares.DueRuns,
-        IsSpaceScarce = isSpaceScarce,
+        IsSpaceScarce = () => memory.IsScarce || around.Raft.IsDiskFull,
+        MaxTaskBytes = () => memory.LimitBytes,
         NewSecret = around.NewSecret,
         LogsRuns = options.Get(Settings.Runs),
         Sender = new SenderOptions

@@ -95,7 +95,7 @@ internal sealed class Scheduler : IAsyncDisposable
         var configuredBytes = options.Get(Settings.MaxTaskMemoryBytes);
         var taskMemory = new TaskMemory.Limit(configuredBytes > 0 ? configuredBytes : MemoryShares.Tasks, options.Self);
         _memory = new TaskMemory(_state, taskMemory, _time, _logger);
-        _firingOptions = PartOptions.Firing(options, around, () => _memory.IsScarce || _raft.IsDiskFull);
+        _firingOptions = PartOptions.Firing(options, around, _memory);
         _firingOptions.Sender.Accounts.Replace(options.Credentials, around.CallbackTls);
         _handover = new Handover(_state, Session, _firingOptions, around.PollInterval, _time, _logger)
         {
@@ -158,11 +158,14 @@ internal sealed class Scheduler : IAsyncDisposable
                 _state, new UnsentRuns(_state, Session.Node, options.Slots, _time), () => options.Alerts.LateAfter,
                 _time),
         };
-        _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
+        _outages = new OutageWatch(_state, _clusterView, _time.Settled, _time)
         {
             Self = Session.Node, Interval = around.PollInterval,
         };
-        _alerts = new(_state, _replica, Session, options.Alerts, _clusterView, _firing.SendAsync, _time, _logger);
+        _alerts = new(_state, _replica, Session, options.Alerts, _clusterView, _firing.SendAsync, _time, _logger)
+        {
+            FindCurrent = FindCurrent,
+        };
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
         PeerRequests = new PeerRequests(_raft, _trust, _clusterView, _probes, _tests, _history);
         Cluster = new ClusterPeerService(around.Peer, around.CheckPeer, PeerRequests);
@@ -178,6 +181,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Time = _time,
             Zone = options.Alerts.Zone,
             Slots = options.Slots,
+            Limits = around.ProblemLimits,
             FailedRetention = options.Get(Settings.FailedRetention),
             LateAfter = () => options.Alerts.LateAfter,
             MemoryLimitBytes = () => _memory.LimitBytes,
@@ -333,6 +337,10 @@ internal sealed class Scheduler : IAsyncDisposable
         await (_history?.Writer.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
+    private Finding[] FindCurrent(NamePrefix? team) => _runs.Seeded.IsCompletedSuccessfully
+        ? new Finders(team is null ? _problems : _problems.For(team)).FindOfState()
+        : [];
+
     private Func<Task>[] LoopsFromFloor(LostSenders lost, CancellationToken stopping)
     {
         var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
@@ -340,7 +348,10 @@ internal sealed class Scheduler : IAsyncDisposable
         var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
         var pauses = new PauseEnd(ApiParts.State, ApiParts.Settings, MayEndPauses);
         var condition = new OwnerCondition(_raft, _state, _firing, _steadyTime, _liveness, _handover);
-        var reconciler = new Reconciler(_problems, _replica, Session, _options.Alerts);
+        var reconciler = new Reconciler(_problems, _replica, Session, _options.Alerts)
+        {
+            UnreportedOutage = _outages.FindUnreported,
+        };
         return
         [
             () => _lease.RunAsync(condition, stopping),

@@ -6,6 +6,7 @@ using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.History;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Node.Tls;
 
 namespace XCron.Daemon.Hosting;
@@ -62,6 +63,8 @@ internal sealed record Surroundings
     public Func<RateFigures?> Rates { get; init; } = static () => null;
 
     public Action<string, int> RequestFinished { get; init; } = static (_, _) => { };
+
+    public ProblemLimits ProblemLimits { get; init; } = ProblemLimits.Default;
 
     /// <summary>Sends callbacks and alerts. Null: over the network.</summary>
     public HttpMessageHandler? Targets { get; init; }

@@ -323,4 +323,19 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A due time that waits for a resume can be dismissed, also in a task without a ledger.</summary>
     public static Rule WaitingTimesAreDismissed => new(ClusterVersion.V012);
+
+    /// <summary>
+    /// A family of periodic tasks has a limited share of the incidents, and an open incident is never replaced. The
+    /// reconciler reports the tasks without one. Before, one further incident counted them all.
+    /// </summary>
+    public static Rule FamiliesShareIncidents => new(ClusterVersion.V012);
+
+    /// <summary>The success of a one-time task stores the beginning of its response.</summary>
+    public static Rule OneTimeAnswers => new(ClusterVersion.V012);
+
+    /// <summary>One command ends an incident and begins the one that replaces it.</summary>
+    public static Rule AtomicIncidents => new(ClusterVersion.V012);
+
+    /// <summary>Retries, dismissals and runs by hand can be the steps of a batch that is not atomic.</summary>
+    public static Rule RepairsInBatches => new(ClusterVersion.V012);
 }

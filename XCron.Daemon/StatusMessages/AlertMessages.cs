@@ -46,8 +46,13 @@ internal static class AlertMessages
     }
 
     /// <summary>Such as "37 tasks of order/*/cancel failed".</summary>
-    public static Wording OfFamily(TaskNews news, string family, long tasks) =>
-        Of(news, new($"{InWords.Count(tasks, "task", "tasks")} of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
+    public static Wording OfFamily(TaskNews news, string family, long tasks, bool mayBeMore = false)
+    {
+        var names = new Wording(
+            $"{(mayBeMore ? "At least " : "")}{InWords.Count(tasks, "task", "tasks")} of {family}",
+            $"{family} 的{(mayBeMore ? "至少" : "")} {tasks} 个任务");
+        return Of(news, names, isOne: false);
+    }
 
     public static Wording Latest(Wording example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
 
@@ -90,7 +95,7 @@ internal static class AlertMessages
     public static Wording? OutstandingInAll(long runs) =>
         runs < 2 ? null : new($"{runs} runs of this task are outstanding.", $"该任务共有 {runs} 次执行已逾期。");
 
-    /// <summary>Too many tasks fail for each to have an incident.</summary>
+    /// <summary>For an incident from before 0.12: too many tasks have failed for each to have one.</summary>
     public static Message OfFurtherTasks(long outstanding, long failedRuns)
     {
         var failed = InWords.Count(failedRuns, "run", "runs");

@@ -111,11 +111,7 @@ internal static class ClusterProblems
         MayHide = static (found, silent) => found.Name is null ? silent.Count > 0 : silent.Contains(found.Name),
     });
 
-    public static readonly ProblemKind RunsLate = Declare(OfOwnNode("runs_late", static (found, _) => Say(
-            $"Node {found.Name} sends runs late", $"节点 {found.Name} 的执行迟到", DetailOf(found, "Of those that wait,", ""))
-        .Advise(
-            NextActions.FixNode, "Check the load of the node, and whether a service answers slowly.",
-            "请检查节点负载，以及是否有服务响应缓慢。")) with
+    public static readonly ProblemKind RunsLate = Declare(OfOwnNode("runs_late", WordsOfLateRuns) with
     {
         EndTitle = static found =>
             new($"Node {found.Name} sent runs late, and is on time again", $"节点 {found.Name} 的执行曾经迟到，现已恢复准时"),
@@ -308,6 +304,26 @@ internal static class ClusterProblems
         new("They are shown when the others have ended.", "其他同类问题结束后才会显示。"))));
 
     public static IReadOnlyList<ProblemKind> All => Declared;
+
+    private static Message WordsOfLateRuns(Finding found, Zone zone)
+    {
+        var details = DetailOf(found, "Of those that wait,", "");
+        if (found.Endpoint is null)
+        {
+            return Say($"Node {found.Name} sends runs late", $"节点 {found.Name} 的执行迟到", details).Advise(
+                NextActions.FixNode, "Check the load of the node, and whether a service answers slowly.",
+                "请检查节点负载，以及是否有服务响应缓慢。");
+        }
+
+        var host = PlainText.Of(found.Endpoint);
+        return Say($"Node {found.Name} sends runs late to {host}", $"节点 {found.Name} 发往 {host} 的执行迟到", details)
+            .Advise(
+                NextActions.FixService,
+                "Calls that are still open take all slots for that host (max_per_host). Check whether its service is "
+                    + "slow or hangs.",
+                "尚未结束的调用占满了该主机的全部并发（max_per_host）。请检查它的服务是否变慢或挂起。",
+                "xcron runs --status running");
+    }
 
     private static ProblemKind Declare(ProblemKind kind)
     {

@@ -70,9 +70,21 @@ internal static partial class CommandLines
         var name = (tasks.Match ?? tasks.Family)!;
         return $"xcron {verb} {Option(tasks.Match is null ? "family" : "match", name)}"
             + (team is null || name.StartsWith(team, StringComparison.Ordinal) ? "" : $" {Option("prefix", team)}")
+            + (tasks.Type == 0 ? "" : " --type periodic")
             + (tasks.State is null ? "" : $" --state {tasks.State}")
             + (tasks.LastRun is null ? "" : " --failing")
             + (tasks.IncludeUnknown ? " --include-unknown" : "");
+    }
+
+    /// <summary>A command for the family of a finding, or for the one task that it is about.</summary>
+    /// <param name="verb">Such as "runs --status retrying".</param>
+    public static string ForFinding(string verb, Finding found)
+    {
+        if (found.IsOfMany && !found.Rest)
+            return ForFamily(verb, new() { Family = found.Family, Match = found.Match, Type = found.Type ?? 0 });
+        return found is { Rest: false, Tasks: { } tasks } && tasks.Count() == 1
+            ? ForTasks(verb, tasks)
+            : $"xcron {verb}";
     }
 
     public static string ForTasks(string verb, IEnumerable<FoundTask> tasks) =>

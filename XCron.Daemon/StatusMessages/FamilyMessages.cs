@@ -6,7 +6,7 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.StatusMessages;
 
 /// <summary>
-/// The words for families: one-time tasks whose names differ only in an id, such as order/*/cancel.
+/// The words for families: tasks whose names differ only in an id, such as order/*/cancel.
 /// </summary>
 internal static class FamilyMessages
 {
@@ -20,7 +20,7 @@ internal static class FamilyMessages
     /// </summary>
     public static Message OfFailed(Finding found)
     {
-        var title = AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count);
+        var title = TitleOfFailed(found);
         if (CauseMessages.OfSeveral(found) is { } causes)
         {
             return new Message(title, causes).Advise(
@@ -59,6 +59,9 @@ internal static class FamilyMessages
         return message with { HasStoppedRetrying = true };
     }
 
+    public static Wording TitleOfFailed(Finding found) =>
+        AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count, found.More);
+
     private static string? CommandOf(Finding found, string action) =>
         found.Actions?.FirstOrDefault(step => step.Action == action)?.Command;
 
@@ -73,7 +76,7 @@ internal static class FamilyMessages
         return CommandLines.ForFamily("list", new() { Family = found.Family, Match = match, State = state });
     }
 
-    private static Wording NameOf(Finding found) =>
+    public static Wording NameOf(Finding found) =>
         (found.Name ?? OnlyTaskOf(found)?.TaskId) is { } name
             ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
             : new("further tasks", "其他任务");
@@ -83,21 +86,24 @@ internal static class FamilyMessages
         !found.Rest && found.Tasks?.ToArray() is [var only] ? only : null;
 
     /// <summary>Such as "60 runs of order/*/cancel", followed by what they do.</summary>
-    private static Wording TitleOf(Finding found, string single, string several, string chinese) => new(
-        $"{InWords.Count(found.Count, "run", "runs")} of {NameOf(found).English} "
+    public static Wording TitleOf(Finding found, string single, string several, string chinese) => new(
+        $"{(found.More ? "At least " : "")}{InWords.Count(found.Count, "run", "runs")} of {NameOf(found).English} "
             + (found.Count == 1 ? single : several),
-        $"{NameOf(found).Chinese}的 {found.Count} 次执行{chinese}");
+        $"{NameOf(found).Chinese}的{(found.More ? "至少" : "")} {found.Count} 次执行{chinese}");
 
     public static Message OfRetrying(Finding found, Zone zone)
     {
-        const string Command = "xcron runs --status retrying";
+        var command = CommandLines.ForFinding("runs --status retrying", found);
         var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
         var message = new Message(
             TitleOf(found, "is retrying", "are retrying", "在重试中"),
             Wording.Sentences(
                 new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"),
                 CauseMessages.OfSeveral(found) ?? LastAttemptOf(found),
-                found.UrlChanged ? null : LostContactMessages.Of(found.Detail)));
+                found.UrlChanged ? null : LostContactMessages.Of(found.Detail)))
+        {
+            Answer = found.UrlChanged ? null : RunMessages.AnswerOf(found.Answer),
+        };
         if (CommandOf(found, OtherActions.TryNow) is { } tryNow)
         {
             return message.Advise(
@@ -110,7 +116,7 @@ internal static class FamilyMessages
         {
             return message.Advise(
                 NextActions.Wait, "Most calls to that service succeed now, and xcron keeps trying these runs.",
-                "对该服务的调用现在多数成功，xcron 会继续尝试这些执行。", Command);
+                "对该服务的调用现在多数成功，xcron 会继续尝试这些执行。", command);
         }
 
         Wording next = found.Sparing && !found.ServiceWorks
@@ -130,7 +136,7 @@ internal static class FamilyMessages
         };
         return message.Advise(
             found.UrlChanged ? NextActions.Wait : NextActions.FixService, $"{next.English} {advice.English}",
-            $"{next.Chinese}{advice.Chinese}", Command);
+            $"{next.Chinese}{advice.Chinese}", command);
     }
 
     private static Wording? LastAttemptOf(Finding found)
@@ -255,7 +261,9 @@ internal static class FamilyMessages
             NextActions.Inspect,
             "xcron sends no expired run. Check what that means for your business.",
             "xcron 不会再发送。请确认对业务的影响。",
-            found.Rest ? "xcron runs --status skipped" : LookAt(found, TaskWords.Expired));
+            found is { Rest: false, Type: null }
+                ? LookAt(found, TaskWords.Expired)
+                : CommandLines.ForFinding("runs --status skipped", found));
     }
 
     public static Message OfFailedRetry(Finding found, Zone zone)

@@ -33,7 +33,7 @@ internal static class FindingMessages
             Actions = ActionMessages.Describe(found.Actions ?? run?.Actions ?? ActionsOf(message), run, language),
             Tasks = found.Tasks?.Take(Findings.MaxOfKind),
             Page = PageOf(found),
-            WaitsFor = found.WaitsFor?.WithWords(language, LabelsOf(found)),
+            WaitsFor = found.WaitsFor?.WithWords(language, found.IsOfMany ? [] : LabelsOf(found)),
             Run = found.Run?.WithWords(language),
         };
     }
@@ -46,10 +46,17 @@ internal static class FindingMessages
     /// <param name="zone">For the time at which it began.</param>
     public static Message OfEnd(Finding found, Zone zone)
     {
-        var title = found.Detail == Findings.Removed
-            ? new($"Node {found.Name} is no longer a member", $"节点 {found.Name} 已不再是集群成员")
-            : ProblemKinds.Of(found).EndTitle?.Invoke(found)
-                ?? new("This has ended: {0}", "已结束：{0}", Of(found, zone).Title);
+        var title = found switch
+        {
+            { Detail: Findings.Removed } =>
+                new($"Node {found.Name} is no longer a member", $"节点 {found.Name} 已不再是集群成员"),
+
+            // The tasks of the rest may still be in trouble, under their own names.
+            { Rest: true } =>
+                new($"Status now names all problems of the kind {found.Kind}", $"状态现已列出所有 {found.Kind} 问题"),
+            _ => ProblemKinds.Of(found).EndTitle?.Invoke(found)
+                ?? new("This has ended: {0}", "已结束：{0}", Of(found, zone).Title),
+        };
         var began = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
         return new(title, new("The problem began on {0}.", "问题开始于 {0}。", began));
     }
@@ -91,7 +98,7 @@ internal static class FindingMessages
     }
 
     /// <summary>The path in the console at which a person goes on, or null.</summary>
-    private static string? PageOf(Finding found)
+    public static string? PageOf(Finding found)
     {
         var run = found.WaitsFor ?? found.Backfill?.Run ?? found.Run;
         var task = run?.TaskId ?? found.Tasks?.FirstOrDefault()?.TaskId;

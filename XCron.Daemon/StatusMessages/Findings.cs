@@ -62,27 +62,14 @@ internal static class Findings
         && (error.Contains("certificate", StringComparison.Ordinal) || error.Contains("TLS", StringComparison.Ordinal));
 
     /// <summary>
-    /// Returns the first <see cref="MaxOfKind"/> items, and one more item that counts the rest. For example, 25 items
-    /// with one task each and a count of 30 become 20 items and a rest of 10. <paramref name="count"/> is the number of
-    /// all tasks or runs, including those without an item. The rest gets CausedBy, and so is no problem of its own,
-    /// only if other problems cause everything that it counts.
+    /// Whether the finding joins what can also be findings of their own, and this task or family is among them. That
+    /// holds for a pattern, and for a family of periodic tasks.
     /// </summary>
-    public static Finding[] NameFirst(ProblemKind kind, Finding[] items, long count)
+    public static bool Covers(this Finding found, string? name) => found switch
     {
-        Finding[] named = [.. items.Where(static found => !found.Rest).Take(MaxOfKind)];
-        Finding[] others = [.. items.Except<Finding>(named, ReferenceEqualityComparer.Instance)];
-        var left = count - named.Sum(static found => found.Count);
-        var areAllCaused = others.Sum(static found => found.CausedBy is null ? 0 : found.Count) >= left;
-        return left <= 0 ? named :
-        [
-            .. named,
-            kind.About() with
-            {
-                Rest = true,
-                Count = left,
-                Tasks = [.. others.SelectMany(static found => found.Tasks?.Take(1) ?? [])],
-                CausedBy = areAllCaused ? others[0].CausedBy : null,
-            },
-        ];
-    }
+        _ when name is null or "" => false,
+        { Match: { } pattern } => NamePattern.Matches(pattern, name),
+        { Family: { } family, Type: not null } => family == name || family == Family.Of(name, url: ""),
+        _ => false,
+    };
 }

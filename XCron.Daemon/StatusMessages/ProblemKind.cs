@@ -102,9 +102,4 @@ internal enum Reporter
 
     /// <summary>The watcher. It cannot know how often it was silent itself, so all other nodes report on it.</summary>
     OtherNodes,
-
-    /// <summary>
-    /// No node: the applier stores it with the result of a run. A search could miss a task that fails and recovers.
-    /// </summary>
-    Applier,
 }

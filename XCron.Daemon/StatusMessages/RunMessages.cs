@@ -45,7 +45,7 @@ internal static class RunMessages
             LastFailureOf(run));
         return new(TitleOf(run, label ?? LabelOf(run)), body)
         {
-            Answer = ResponseValue.OrNull(Cut(PageWords.Of(run.Answer ?? ""), MaxAnswerBytes)),
+            Answer = AnswerOf(run.Answer),
             HasStoppedRetrying = run is { Next.Action: NextActions.Retry, Cause: RunCauses.Failed, FormerBody: false },
             Advice = AdviceOf(run, zone),
             Next = run.Next,
@@ -266,6 +266,9 @@ internal static class RunMessages
             _ => Wording.None,
         };
     }
+
+    /// <summary>The beginning of a response as plain words, or null.</summary>
+    public static string? AnswerOf(string? body) => ResponseValue.OrNull(Cut(PageWords.Of(body ?? ""), MaxAnswerBytes));
 
     public static Wording ErrorOf(string error, int maxBytes) =>
         new(Cut(AfterFailed(error), maxBytes), Cut(StoredErrors.InChinese(error), maxBytes));

@@ -11,7 +11,10 @@ namespace XCron.Daemon.StatusMessages;
 /// </summary>
 internal static class TaskProblems
 {
-    private const string TaskFailingName = "task_failing";
+    /// <summary>The kind that the alert about one failing task has.</summary>
+    public const string TaskFailingName = "task_failing";
+
+    private const string TasksFailingName = "tasks_failing";
     private const string RunsOutstandingName = "runs_outstanding";
 
     private static readonly List<ProblemKind> Declared = [];
@@ -29,27 +32,33 @@ internal static class TaskProblems
         CountsRuns = true,
     });
 
-    /// <summary>With waits_for, and the tasks that wait.</summary>
-    public static readonly ProblemKind TimesWaiting = Declare(
-        new("times_waiting", static (found, _) => RunMessages.Of(found.WaitsFor!, LabelsOf(found)))
-        {
-            Subject = static found => $"{found.WaitsFor!.TaskId} {found.WaitsFor.Name}",
-            Causes =
-            [
-                new(QueuePaused, static (cause, found) =>
-                    cause.Kind == found.CausedBy && cause.Name == found.WaitsFor!.Queue),
-            ],
-            IsCoveredBy = static (found, alert) => IsOfTask(alert, found.WaitsFor!.TaskId)
-                || found.Tasks!.Any(task => IsOfTask(alert, task.TaskId)),
-        });
+    /// <summary>With waits_for, and the tasks that wait. For a family, the tasks are those that block.</summary>
+    public static readonly ProblemKind TimesWaiting = Declare(new("times_waiting", static (found, _) => found.IsOfMany
+        ? PeriodicFamilyMessages.OfBlocking(found)
+        : RunMessages.Of(found.WaitsFor!, LabelsOf(found)))
+    {
+        Page = static found => PageOfFamily(found, state: null),
+        Subject = static found =>
+            found.IsOfMany ? found.Name ?? "" : $"{found.WaitsFor!.TaskId} {found.WaitsFor.Name}",
+        Causes =
+        [
+            new(QueuePaused, static (cause, found) =>
+                cause.Kind == found.CausedBy && cause.Name == found.WaitsFor!.Queue),
+        ],
+
+        // The alerts of some tasks do not tell of a whole family.
+        IsCoveredBy = static (found, alert) => IsOfFamily(alert, found.WaitsFor!.Name) || (!found.IsOfMany
+            && (IsOfTask(alert, found.WaitsFor.TaskId) || found.Tasks!.Any(task => IsOfTask(alert, task.TaskId)))),
+    });
 
     /// <summary>With backfill, its first task as tasks, and the count of times that are left.</summary>
-    public static readonly ProblemKind BackfillStopped = Declare(
-        new("backfill_stopped", static (found, _) => BackfillMessages.Of(found.Backfill!))
-        {
-            Subject = static found => found.Backfill!.TaskId,
-            IsCoveredBy = static (found, alert) => IsOfTask(alert, found.Backfill!.Run?.TaskId),
-        });
+    public static readonly ProblemKind BackfillStopped = Declare(new("backfill_stopped", static (found, _) =>
+        found.IsOfMany ? PeriodicFamilyMessages.OfStoppedBackfills(found) : BackfillMessages.Of(found.Backfill!))
+    {
+        Page = static found => PageOfFamily(found, state: null),
+        Subject = static found => found.IsOfMany ? found.Name ?? "" : found.Backfill!.TaskId,
+        IsCoveredBy = static (found, alert) => !found.IsOfMany && IsOfTask(alert, found.Backfill!.Run?.TaskId),
+    });
 
     public static readonly ProblemKind NeedsBroken = Declare(new("needs_broken", static (found, _) => Say(
             "Tasks do not run, because their needs cannot be met", "有任务因依赖无法满足而不会执行",
@@ -105,46 +114,37 @@ internal static class TaskProblems
     });
 
     /// <summary>For one task or one family. If all may be retried at once, their names begin with the detail.</summary>
-    public static readonly ProblemKind TasksFailing = Declare(new("tasks_failing", WordsOfFailure)
+    public static readonly ProblemKind TasksFailing = Declare(OfFailures(TasksFailingName, WordsOfFailure) with
     {
+        EndTitle = static found => TitleOfEnd(found, "is no longer failing", "are no longer failing", "已不再失败"),
         Page = static found => PageOfFamily(found, "last_run_failed", rest: "failures?days=30"),
-        Reporter = Reporter.Applier,
-        AlertName = TaskFailingName,
     });
 
-    /// <summary>For one task, with run, and the count of times.</summary>
-    public static readonly ProblemKind RunsOutstanding = Declare(new(RunsOutstandingName, static (found, _) =>
-        found.Run is not null ? WordsOfTimes(found, new("outstanding", "已逾期")) : Say(
-                $"{InWords.Count(found.Count, "further run is", "further runs are")} outstanding",
-                $"另有 {found.Count} 次执行已逾期")
-            .Advise(NextActions.Inspect, "The list says why.", "原因见列表。", "xcron runs --status outstanding"))
+    /// <summary>For one task or one family, with run, and the count of times.</summary>
+    public static readonly ProblemKind RunsOutstanding = Declare(OfFailures(RunsOutstandingName, WordsOfOutstanding) with
     {
-        Page = static found => found.Rest ? "runs?status=outstanding" : null,
+        EndTitle = static found =>
+            TitleOfEnd(found, "is no longer outstanding", "are no longer outstanding", "已不再逾期"),
+        Page = static found => PageOfFamily(found, state: null, rest: "runs?status=outstanding"),
         Causes =
         [
             new(QueuePaused, static (cause, found) =>
                 cause.Kind == found.CausedBy && (found.Rest || cause.Name == found.Run!.Queue)),
         ],
-        Reporter = Reporter.Applier,
     });
 
-    /// <summary>For one task, with run, and the count of times. Each is the work of a whole day, and so news.</summary>
-    public static readonly ProblemKind RunsUnresolved = Declare(new("runs_unresolved", static (found, _) =>
-        found.Run is not null ? WordsOfTimes(found, new("unresolved", "未解决")) : Say(
-                $"{InWords.Count(found.Count, "further run is", "further runs are")} unresolved",
-                $"另有 {found.Count} 次执行未解决",
-                NamesOf(found with { Count = found.Tasks?.Count() ?? 0 }))
-            .Advise(
-                NextActions.Inspect, "Look at what a retry of all would send.", "请先查看全部重试会发送哪些执行。",
-                "xcron retry --type periodic --dry-run"))
+    /// <summary>
+    /// For one task or one family, with run, and the count of times. For one task, each is the work of a whole day, and
+    /// so news.
+    /// </summary>
+    public static readonly ProblemKind RunsUnresolved = Declare(new("runs_unresolved", WordsOfUnresolved)
     {
-        EndTitle = static found => found.Rest
-            ? new("Status now names all tasks with unresolved runs", "有未解决执行的任务现已全部列在状态中")
-            : new(
-                "The unresolved runs of {0} have succeeded, were dismissed, or are older than failed_retention",
-                "{0} 未解决的执行已成功、已忽略，或已超过 failed_retention", found.Name ?? LabelsOf(found)[0]),
-        Subject = static found => found.Rest ? "" : found.Tasks!.First().TaskId,
-        IsNews = static (found, reported) => found.Count > reported.Count,
+        EndTitle = static found => new(
+            "The unresolved runs of {0} have succeeded, were dismissed, or are older than failed_retention",
+            "{0} 未解决的执行已成功、已忽略，或已超过 failed_retention", found.Name ?? LabelsOf(found)[0]),
+        Page = static found => found.Rest ? null : PageOfFamily(found, state: null),
+        Subject = static found => found.IsOfMany ? found.Name ?? "" : found.Tasks!.First().TaskId,
+        IsNews = static (found, reported) => !found.IsOfMany && found.Count > reported.Count,
     });
 
     /// <summary>With causes, endpoint, and the last error as detail.</summary>
@@ -231,6 +231,26 @@ internal static class TaskProblems
     };
 
     /// <summary>
+    /// A kind whose incidents the applier begins, as far as it has room for them. A finding begins one for the others.
+    /// It waits for two turns of the reconciler, because a search can run while the applier stores a failure.
+    /// </summary>
+    private static ProblemKind OfFailures(string name, Func<Finding, Zone, Message> words) => new(name, words)
+    {
+        Subject = static found => found.FamilyKey ?? found.Name ?? (found.Rest ? "" : found.Tasks!.First().TaskId),
+        BeginsAfter = TimeSpan.FromSeconds(1),
+        EndsAfter = TimeSpan.FromSeconds(10),
+        AlertsDespiteCause = true,
+    };
+
+    private static Wording TitleOfEnd(Finding found, string single, string several, string chinese)
+    {
+        var name = FamilyMessages.NameOf(found);
+        return found.IsOfMany
+            ? new($"The tasks of {name.English} {several}", $"{name.Chinese}的任务{chinese}")
+            : new($"{name.English} {single}", $"{name.Chinese}{chinese}");
+    }
+
+    /// <summary>
     /// A family can call many services, such as one for each customer. So after the first few, a further one is news
     /// only if it has as many runs as the alert.
     /// </summary>
@@ -242,7 +262,7 @@ internal static class TaskProblems
 
         // An incident of 0.10 has no causes, so it may not name all of its services.
         var areFew = known.Count < FewServices && reported is { Causes: not null, OtherCauses: 0 };
-        return (found.Causes ?? []).Any(cause => cause.Endpoint is { } endpoint
+        return (found.ProblemCauses ?? found.Causes ?? []).Any(cause => cause.Endpoint is { } endpoint
             && !known.Contains(EndpointUrl.OriginOf(endpoint)) && (areFew || cause.Count >= reported.Count));
     }
 
@@ -264,14 +284,22 @@ internal static class TaskProblems
     private static bool HasNotes(Finding found) => found.Tasks?.Any(static task => task.Detail is not null) == true;
 
     private static bool IsOfTask(Finding alert, string? taskId) =>
-        alert.Kind is TaskFailingName or RunsOutstandingName && alert.Tasks!.First().TaskId == taskId;
+        alert is { Kind: TaskFailingName or TasksFailingName or RunsOutstandingName, IsOfMany: false }
+        && alert.Tasks!.First().TaskId == taskId;
+
+    private static bool IsOfFamily(Finding alert, string? taskName) =>
+        alert.Kind is TasksFailingName or RunsOutstandingName && alert.Covers(taskName);
 
     /// <summary>The list of the tasks in this state. Null for a single task, which has a page of its own.</summary>
     /// <param name="rest">The page for a finding that only counts what others have no place for.</param>
     private static string? PageOfFamily(Finding found, string? state, string? rest = null)
     {
         if ((found.Match ?? found.Family) is { } name)
-            return $"tasks?{(found.Match is null ? "family" : "match")}={Uri.EscapeDataString(name)}&state={state}";
+        {
+            return $"tasks?{(found.Match is null ? "family" : "match")}={Uri.EscapeDataString(name)}&state={state}"
+                + (found.Type is { } type ? $"&type={type}" : "");
+        }
+
         return found.Rest ? rest ?? $"tasks?state={state}" : null;
     }
 
@@ -314,7 +342,7 @@ internal static class TaskProblems
     private static Message WordsOfFailure(Finding found, Zone zone)
     {
         if ((found.Family ?? found.Match) is not null)
-            return FamilyMessages.OfFailed(found);
+            return found.Type is null ? FamilyMessages.OfFailed(found) : PeriodicFamilyMessages.OfFailing(found);
         if (found.Run is not null)
             return RunMessages.Of(found.Run, label: LabelOf(found));
 
@@ -326,6 +354,29 @@ internal static class TaskProblems
                 found.Tasks?.Any() == true ? NamesOf(found) : null)
             .Advise(NextActions.Inspect, "The list says why.", "原因见列表。", "xcron list --failing");
     }
+
+    private static Message WordsOfOutstanding(Finding found, Zone zone) => found switch
+    {
+        { Rest: true } => Say(
+                $"{InWords.Count(found.Count, "further run is", "further runs are")} outstanding",
+                $"另有 {found.Count} 次执行已逾期")
+            .Advise(NextActions.Inspect, "The list says why.", "原因见列表。", "xcron runs --status outstanding"),
+        { IsOfMany: true } => PeriodicFamilyMessages.OfOutstanding(found),
+        _ => WordsOfTimes(found, new("outstanding", "已逾期")),
+    };
+
+    private static Message WordsOfUnresolved(Finding found, Zone zone) => found switch
+    {
+        { Rest: true } => Say(
+                $"{InWords.Count(found.Count, "further run is", "further runs are")} unresolved",
+                $"另有 {found.Count} 次执行未解决",
+                NamesOf(found with { More = found.Tasks?.Count() > Findings.MaxNamedTasks, Count = 0 }))
+            .Advise(
+                NextActions.Inspect, "Look at what a retry of all would send.", "请先查看全部重试会发送哪些执行。",
+                "xcron retry --type periodic --dry-run"),
+        { IsOfMany: true } => PeriodicFamilyMessages.OfUnresolved(found),
+        _ => WordsOfTimes(found, new("unresolved", "未解决")),
+    };
 
     /// <summary>Describes a task by the run to repair first. The title counts its runs in this state.</summary>
     private static Message WordsOfTimes(Finding found, Wording state)

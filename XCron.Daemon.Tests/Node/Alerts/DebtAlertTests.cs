@@ -162,23 +162,6 @@ internal sealed class DebtAlertTests : IDisposable
     }
 
     [Test]
-    public async Task Tasks_beyond_the_limit_of_incidents_are_counted()
-    {
-        const int Tasks = IncidentRoom.MaxTasks + 50;
-        foreach (var some in Enumerable.Range(0, Tasks).Chunk(500))
-        {
-            var tasks = some.Select(static number => JobWorld.TaskOf($"job{number}", "10 * * * * *", Paused));
-            await _world.DoAsync("createTasks", $$"""{"tasks": [{{string.Join(',', tasks)}}]}""");
-        }
-
-        await ListenAsync(OptionsOf(), 30);
-
-        using var _ = Assert.EnterMultipleScope();
-        Assert.That(_world.Tasks.Debts.Outstanding, Is.EqualTo(((long)Tasks, Tasks)));
-        Assert.That(_heard.Single().Summary, Does.Contain("998 more").And.EndWith("are outstanding (50)"));
-    }
-
-    [Test]
     public async Task The_heartbeat_comes_at_once_and_each_minute_while_the_cluster_can_write()
     {
         List<long> seconds = [];

@@ -21,10 +21,10 @@ internal sealed class NotifierTests
     private static readonly OwnerSession First = new(new NodeId(1), 11);
     private static readonly OwnerSession Second = new(new NodeId(2), 22);
 
-    private readonly MemoryLog _log = new();
     private readonly ManualClock _clock = new(StartMs);
     private readonly List<string> _heard = [];
     private readonly List<AlertMessage> _offered = [];
+    private MemoryLog _log = new();
     private Func<CallbackAnswer> _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
 
     [SetUp]
@@ -184,7 +184,7 @@ internal sealed class NotifierTests
 
         for (var second = 1; second <= 120; second++)
         {
-            End(second, ok: false);
+            End(second, ok: false, name: $"task-a{second}/b{second}");
             _clock.Advance(TurnMs);
             replica.Follow();
             await watch.TurnAsync();
@@ -394,8 +394,10 @@ internal sealed class NotifierTests
     }
 
     [Test]
-    public async Task An_address_with_a_prefix_is_warned_if_its_tasks_may_fail_unnamed()
+    public async Task An_address_with_a_prefix_is_warned_if_its_tasks_may_fail_unnamed_before_the_upgrade()
     {
+        _log = new(ClusterVersion.V011);
+        await BeginAsync();
         var node = Node(First, "https://team.test/#prefix=pay/");
         await TurnAsync(node, 1);
         for (var task = 1; task <= IncidentRoom.MaxTasks + 1; task++)
@@ -461,13 +463,12 @@ internal sealed class NotifierTests
     }
 
     /// <summary>A run of the task, which is created with its first.</summary>
-    private void End(long id, bool ok, string error = "")
+    private void End(long id, bool ok, string error = "", string? name = null)
     {
         var task = new TaskId(id);
         if (_log.Tasks.Find(task) is null)
         {
-            _log.Create(
-                id, 1000, new TaskDefinition { Type = TaskType.Periodic, Name = $"task-{id}", Url = "http://x/" });
+            _log.Create(id, 1000, new() { Type = TaskType.Periodic, Name = name ?? $"task-{id}", Url = "http://x/" });
         }
 
         var owner = _log.Tasks.Ownership.Of(ShardId.Of(task));

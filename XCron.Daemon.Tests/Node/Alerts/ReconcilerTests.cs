@@ -167,6 +167,19 @@ internal sealed class ReconcilerTests : IDisposable
     }
 
     [Test]
+    public async Task One_entry_of_the_log_replaces_an_incident_so_that_no_crash_can_lose_its_all_clear()
+    {
+        await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
+        await TurnForMinutesAsync();
+        var before = _world.Tasks.Applied.Value;
+
+        _world.Parts.State.Tasks.Queues.Find("bank")!.Waiting = 500;
+
+        Assert.That((await OpenAfterMinutesAsync())!.Count, Is.EqualTo(500));
+        Assert.That(_world.Tasks.Applied.Value, Is.EqualTo(before + 1));
+    }
+
+    [Test]
     public async Task An_incident_stores_its_numbers()
     {
         SetOwn(static own => own.WithFreeDisk(7));

@@ -32,6 +32,14 @@ internal sealed class GatewayStory
 
     public static ServiceRecord Run(GatewayPlan plan) => new GatewayStory(plan).Run();
 
+    public static List<string> Judge(int seed)
+    {
+        var plan = GatewayPlan.Draw(seed);
+        object[] troubles = [.. plan.Downtimes, .. plan.Deaths];
+        var story = $"seed {seed}, {plan.Gateway.Name}, {string.Join(", ", troubles)}";
+        return new Expectations(Run(plan)).Judge().ConvertAll(wrong => $"{wrong}; {story}");
+    }
+
     private ServiceRecord Run()
     {
         var hook = new AlertHook(_cluster.World);

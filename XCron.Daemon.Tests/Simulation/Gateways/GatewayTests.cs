@@ -130,11 +130,11 @@ internal sealed class GatewayTests
         Assert.That(waited.Max(static work => work.StartMs), Is.LessThan(DownMs + (4 * MinuteMs)));
     }
 
-    /// <summary>For more seeds, use <see cref="GatewaysCommand"/>.</summary>
+    /// <summary>For more seeds, use <see cref="SeedsCommand"/>.</summary>
     [TestCase(1, 8)]
     [TestCase(9, 92, Category = "Release")]
     public void Random_stories_meet_the_expectations(int from, int seeds) =>
-        Assert.That(Enumerable.Range(from, seeds).SelectMany(GatewaysCommand.Judge), Is.Empty);
+        Assert.That(Enumerable.Range(from, seeds).SelectMany(GatewayStory.Judge), Is.Empty);
 
     private static Gateway Named(string name) => Gateway.All.Single(gateway => gateway.Name == name);
 

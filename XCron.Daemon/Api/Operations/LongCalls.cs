@@ -1,13 +1,35 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>The calls in progress whose clients want to follow them. Each key sees only its own. Thread-safe.</summary>
+/// <summary>The calls about many tasks. A key can follow the progress of its own. Thread-safe.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore never creates its wait handle.")]
 internal sealed class LongCalls
 {
     public const int MaxIdChars = 64;
 
     private readonly ConcurrentDictionary<(string Id, string? Key), CallProgress> _calls = [];
+
+    // The plan of a dry run can take a sixteenth of the memory, and only needs the processor.
+    private readonly SemaphoreSlim _dryRuns = new(1);
+
+    /// <summary>Runs a call about many tasks. Dry runs take turns, so that their plans do not fill the memory.</summary>
+    public async Task<T> RunAsync<T>(bool isDryRun, Func<Task<T>> call, CancellationToken aborted)
+    {
+        if (!isDryRun)
+            return await call();
+
+        await _dryRuns.WaitAsync(aborted);
+        try
+        {
+            return await call();
+        }
+        finally
+        {
+            _dryRuns.Release();
+        }
+    }
 
     public CallProgress? Find(string id, ICaller caller) => _calls.GetValueOrDefault((id, caller.KeyId));
 

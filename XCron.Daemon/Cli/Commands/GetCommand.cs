@@ -79,8 +79,13 @@ internal static class GetCommand
 
         // The answer, the worker and the log are those of this run.
         var detailedRun = failed ?? task.CurrentRun ?? task.LastRun;
+
+        // Only the list has a run that is retrying. Its failure is the latest.
+        RunResponse? retrying = null;
         var runs = await RunsCommand.TableOfAsync(
-            cli, cli.Api.ListRuns([("task_id", task.TaskId)], ShownRuns), showsTask: false);
+            cli, cli.Api.ListRuns([("task_id", task.TaskId)], ShownRuns), showsTask: false,
+            run => retrying ??= run is { IsOpen: true, Error: not null } ? run : null);
+        var lastFailure = retrying ?? failed;
         Show(
             cli,
             [
@@ -108,8 +113,10 @@ internal static class GetCommand
                 ("next repair", NextRepairOf(cli, task)),
                 ("caution", Styled.Yellow(failed is null || isExplained ? null : CautionMessages.Of(failed))),
                 ("work", WorkOf(failed)),
-                ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
-                ("last answer", detailedRun?.Answer),
+                ("last error", Styled.Red(lastFailure?.At is { } at
+                    ? $"{lastFailure.Error} {at}"
+                    : lastFailure?.Error)),
+                ("last answer", (retrying ?? detailedRun)?.Answer),
                 ("worker", detailedRun?.Worker),
                 ("predecessor", Styled.Red(task.PredecessorMissing ? "missing, so this task does not run" : null)),
                 ("followers", await FollowersAsync(cli.Api, [.. task.Followers ?? []])),

@@ -66,7 +66,12 @@ internal static class StatusCommand
         else if (isBrief)
             terminal.Line(Styled.Dim("   A pipe or --json shows the details."));
 
-        terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief))]);
+        var byIsQuiet = notices.ToLookup(static notice => notice.WithoutAlert);
+        terminal.Pairs(
+        [
+            .. byIsQuiet[false].SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief)),
+            .. LinesOfQuiet(cli, [.. byIsQuiet[true]], isBrief),
+        ]);
         terminal.Line();
         var anchors = isBrief ? [] : causes.Select(index => $"#{problems[index].Kind}").Distinct();
         var entries = anchors.Select(anchor => (Label: "manual", Text: cli.Api.Node + ProblemsPage + anchor));
@@ -99,6 +104,21 @@ internal static class StatusCommand
                select line,
         ];
         return [(mark, title + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
+    }
+
+    /// <summary>Nobody wants to be called for tasks with "alert": false, so several get only their titles.</summary>
+    private static IEnumerable<(Styled, Styled)> LinesOfQuiet(Invocation cli, Finding[] notices, bool isBrief)
+    {
+        if (notices.Length <= 1)
+            return notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief));
+
+        var more = notices.Length > MaxShownInFull ? $"and {notices.Length - MaxShownInFull} more. " : "";
+        return
+        [
+            (Styled.Yellow("-"), "Tasks with \"alert\": false are in trouble:"),
+            .. notices.Take(MaxShownInFull).Select(static one => ((Styled)" ", (Styled)Explanations.TitleOf(one))),
+            (" ", Styled.Dim($"{more}--json shows the details.")),
+        ];
     }
 
     /// <summary>

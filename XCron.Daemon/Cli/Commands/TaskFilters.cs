@@ -14,10 +14,10 @@ internal static class TaskFilters
         Options.Text("--url-prefix", "URL", "Only callback URLs that begin with this");
 
     public static readonly Option<string> Family =
-        Options.Text("--family", "NAME", "Only one-time tasks of this family. --match works with any id");
+        Options.Text("--family", "NAME", "Only one-time tasks of this family, or those of --type");
 
     public static readonly Option<string> Match =
-        Options.Text("--match", "PATTERN", "Only one-time tasks with a name such as 'order/*/cancel'");
+        Options.Text("--match", "PATTERN", "Only one-time tasks, or those of --type, such as 'order/*/cancel'");
 
     public static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
 

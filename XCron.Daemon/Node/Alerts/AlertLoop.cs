@@ -1,3 +1,4 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Planning.Proposals;
@@ -57,8 +58,14 @@ internal sealed class AlertLoop
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat = new Heartbeat(options, tasks, replica, self, cluster, send, time, logger);
         _notifierOf = to => new Notifier(
-            to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
+            to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger)
+        {
+            FindCurrent = () => FindCurrent(to.Tasks),
+        };
     }
+
+    /// <summary>Returns the findings about the tasks of a team, or about all tasks, as they are now.</summary>
+    public Func<NamePrefix?, Finding[]> FindCurrent { private get; init; } = static _ => [];
 
     public IReadOnlyList<AlertAddress> Addresses => _options.To;
 

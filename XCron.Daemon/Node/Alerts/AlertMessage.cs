@@ -20,26 +20,43 @@ internal sealed class AlertMessage
 
     private readonly AlertOptions _options;
     private readonly long _nowMs;
+    private readonly CurrentFindings _current;
     private readonly Dictionary<Incident, TaskAlert> _details = new(ReferenceEqualityComparer.Instance);
 
     /// <param name="tasks">Has the details of the tasks. Null for a message without them.</param>
     /// <param name="nowMs">Up to when the details count the times that wait.</param>
     /// <param name="team">The prefix of the address. The details name no task outside it.</param>
-    public AlertMessage(AlertNews news, AlertOptions options, ITaskReader? tasks, long nowMs, NamePrefix? team)
+    /// <param name="findCurrent">Returns the findings about the tasks of the address. Null for the stored counts.
+    /// </param>
+    public AlertMessage(
+        AlertNews news, AlertOptions options, ITaskReader? tasks, long nowMs, NamePrefix? team,
+        Func<Finding[]>? findCurrent = null)
     {
         News = news;
         _options = options;
         _nowMs = nowMs;
-        foreach (var incident in Incidents.Where(static one => one.IsOfTask()))
+        _current = new(findCurrent ?? (static () => []));
+        foreach (var incident in news.Incidents.Where(static one => one.IsOfTask()))
             _details[incident] = new TaskAlert(incident, tasks, options, nowMs, team);
 
-        // Incidents with the same cause share a line: those of one family, or those that one run causes.
+        // Incidents with the same cause share a line: those of one family, or those that one run causes. Long lists are
+        // cut, so the tasks of large families come after all others.
         var families = FamilyNews.Of(news.All, tasks);
-        var causes = Incidents.GroupBy(incident => families.GetValueOrDefault(incident) ?? RunKeyOf(incident));
-        Lines = [.. causes.Select(same =>
-            same.Key is FamilyNews family && same.Count() > 1 ? LineOf(family, [.. same]) : LineOf([.. same]))];
-        Summary = Say(Summarize());
+        IGrouping<object, Incident>[] causes = [.. news.Incidents.GroupBy(CauseOf)];
+        var ofLargeFamilies = causes.Where(static same => same.Key is FamilyNews or Finding && IsLarge(same))
+            .SelectMany(static same => same.Where(static one => one.IsOfTask()))
+            .ToHashSet(ReferenceEqualityComparer.Instance);
+        Incidents = [.. news.Incidents.OrderBy(ofLargeFamilies.Contains)];
+        Lines = [.. causes.OrderBy(same => same.All(ofLargeFamilies.Contains)).Select(LineOf)];
+        Summary = Say(Summarize(causes));
         Count = Incidents.Count;
+
+        object CauseOf(Incident incident)
+        {
+            if (!families.TryGetValue(incident, out var family))
+                return _current.Of(incident) is { IsOfMany: true } found ? found : RunKeyOf(incident);
+            return (object?)_current.Of(family) ?? family;
+        }
     }
 
     public AlertNews News { get; }
@@ -54,7 +71,7 @@ internal sealed class AlertMessage
     /// <summary>One for each cause. Several incidents can have the same.</summary>
     public IReadOnlyList<AlertLine> Lines { get; private init; }
 
-    public IReadOnlyList<Incident> Incidents => News.Incidents;
+    public IReadOnlyList<Incident> Incidents { get; }
 
     /// <summary>The number of incidents, including those that a shorter form leaves out.</summary>
     public int Count { get; private init; }
@@ -97,6 +114,8 @@ internal sealed class AlertMessage
     public Finding FindingOf(Incident incident)
     {
         var found = incident.ToFinding();
+        if (_current.Of(incident) is { } current)
+            return current with { Since = found.Since };
         return incident.Kind == IncidentKind.RunsLate && IsReminder(incident)
             ? found with { Detail = null, Seconds = null }
             : found;
@@ -142,19 +161,32 @@ internal sealed class AlertMessage
 
     private string Say(Wording phrase) => phrase.In(_options.Language);
 
-    private Wording Summarize()
+    private static bool IsLarge(IEnumerable<Incident> same) => same.Count() > Findings.MaxNamedTasks;
+
+    /// <summary>A family is named as a whole if its tasks are periodic, or if some of them have no incident.</summary>
+    private Wording Summarize(IGrouping<object, Incident>[] causes)
     {
-        var ofSteady = from incident in Incidents
+        var isWhole = causes.ToLookup(static same =>
+            same.Key is Finding || (same.Key is FamilyNews { IsPeriodic: true } && IsLarge(same)));
+        Incident[] byName = [.. Incidents.Except<Incident>(
+            isWhole[true].SelectMany(static same => same), ReferenceEqualityComparer.Instance)];
+        var ofSteady = from incident in byName
                        where incident.IsOfTask() && News.UnsteadyOf(incident) is null
                        from what in _details[incident].Summarize(News.IsNew(incident))
                        group NameOf(incident) by what into same
                        orderby same.Key
                        select AlertMessages.Of(same.Key, [.. same]);
-        var ofUnsteady = from news in News.Unsteady.Values
+        var ofUnsteady = from news in byName.Select(News.UnsteadyOf).OfType<UnsteadyNews>()
                          group NameOf(news.Incident) by news.Trend into same
                          select UnsteadyMessages.Title(same.Key, [.. same]);
-        var others = Incidents.Where(static incident => !incident.IsOfTask()).ToArray();
-        var titles = others.Take(MaxNamedOthers).Select(incident => MessageOf(incident).Title);
+        Wording[] others =
+        [
+            .. from same in isWhole[true] select same.Key is Finding found
+                ? FindingMessages.Of(found, _options.Zone).Title
+                : TitleOf((FamilyNews)same.Key, same.Count()),
+            .. from incident in byName where !incident.IsOfTask() select MessageOf(incident).Title,
+        ];
+        var titles = others.Take(MaxNamedOthers);
         if (others.Length > MaxNamedOthers)
             titles = titles.Append(AlertMessages.More(others.Length - MaxNamedOthers));
         return AlertMessages.Summary(ofSteady.Concat(ofUnsteady), titles);
@@ -168,16 +200,39 @@ internal sealed class AlertMessage
             ? (run.TaskId, run.Name, run.ScheduledTime.UnixMs)
             : new object();
 
+    /// <summary>If the family has an incident of its own, further tasks may have the same news.</summary>
+    private Wording TitleOf(FamilyNews news, int tasks)
+    {
+        var ofFamilies = News.All.FindingsOf(TaskProblems.TasksFailing)
+            .Concat(News.All.FindingsOf(TaskProblems.RunsOutstanding));
+        var mayBeMore = ofFamilies.Any(found => CurrentFindings.IsAbout(found, news));
+        return AlertMessages.OfFamily(news.What, news.Name.Text, tasks, mayBeMore);
+    }
+
+    private AlertLine LineOf(IGrouping<object, Incident> same) => same.Key switch
+    {
+        Finding found => LineOf(
+            FindingMessages.Of(found, _options.Zone), _options.LinkTo(FindingMessages.PageOf(found) ?? ""),
+            same.Count()),
+        FamilyNews family when same.Count() > 1 => LineOf(family, [.. same]),
+        _ => LineOf(same.ToArray()),
+    };
+
     private AlertLine LineOf(FamilyNews news, Incident[] same)
     {
         var example = MessageOf(same.MaxBy(static one => one.LastNews())!);
-        var filter = news.Name.IsPattern ? "match" : "family";
+        var type = news.IsPeriodic ? (int)TaskType.Periodic : 0;
+        var page = $"tasks?{(news.Name.IsPattern ? "match" : "family")}={Uri.EscapeDataString(news.Name.Text)}"
+            + (news.IsPeriodic ? $"&type={type}" : "");
+        var tasks = new ActionFilter { Family = news.Name.Family, Match = news.Name.Match, Type = type };
+        var command = CommandLines.ForFamily(
+            news.What == TaskNews.Outstanding ? "runs --status outstanding" : "list --failing", tasks);
         return new(
-            Say(AlertMessages.OfFamily(news.What, news.Name.Text, same.Length).WithFullStop()),
+            Say(TitleOf(news, same.Length).WithFullStop()),
             Say(Wording.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.BodyWithAnswer)),
-            _options.LinkTo($"tasks?{filter}={Uri.EscapeDataString(news.Name.Text)}&order=last_failure"))
+            _options.LinkTo($"{page}&order=last_failure"))
         {
-            Advice = news.IsOver ? "" : Say(AlertMessages.Next("xcron list --failing")),
+            Advice = news.IsOver ? "" : Say(AlertMessages.Next(command)),
             Incidents = same.Length,
         };
     }
@@ -189,13 +244,15 @@ internal sealed class AlertMessage
         var first = same.MinBy(one => DetailsOf(one) is { } task && task.Run?.TaskId != task.Own.TaskId)!;
         var waiting = same.Select(DetailsOf).Where(static task => task?.Blocker is { Waiting: > 0 });
         string[] waiters = [.. waiting.Select(static task => task!.Own.Name ?? task.Own.TaskId!).Distinct()];
-        var message = MessageOf(first, waiters);
-        return new(Say(message.Title.WithFullStop()), Say(message.Explanation), LinkOf(first))
+        return LineOf(MessageOf(first, waiters), LinkOf(first), same.Length);
+    }
+
+    private AlertLine LineOf(Message message, string? link, int incidents) =>
+        new(Say(message.Title.WithFullStop()), Say(message.Explanation), link)
         {
             Advice = message.Next?.Command is { } command ? Say(AlertMessages.Next(command)) : "",
-            Incidents = same.Length,
+            Incidents = incidents,
         };
-    }
 }
 
 /// <summary>One cause in words.</summary>

@@ -10,34 +10,47 @@ namespace XCron.Daemon.Node.Alerts;
 /// <summary>The same for all incidents of one family that have one cause, or that have ended in the same way.</summary>
 internal sealed record FamilyNews(FamilyName Name, TaskNews What, (int HttpStatus, int Work, string? Error) Cause)
 {
-    public bool IsOver => What != TaskNews.Failed;
+    public bool IsOver => What is not (TaskNews.Failed or TaskNews.Outstanding);
+
+    public bool IsPeriodic { get; init; }
 
     /// <summary>
-    /// The news of each incident that is the failure of a one-time task in a family. A task whose name has no id is a
-    /// family by itself, and is left out.
+    /// The news of each incident of a task in a family. A task whose name has no id is a family by itself, and is left
+    /// out. So are the periodic tasks of a family that has only a few incidents, as in status.
     /// </summary>
     public static Dictionary<Incident, FamilyNews> Of(IEnumerable<Incident> incidents, ITaskReader? tasks)
     {
-        var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentRoom.MaxTasks);
-        foreach (var incident in incidents.Where(static one => one.Kind == IncidentKind.TaskFailing))
-        {
-            if (tasks?.Find(new TaskId((long)incident.Subject)) is { Definition.Type: TaskType.OneShot } task)
-                families.Find(task.Definition)?.Incidents.Add(incident);
-        }
-
         var news = new Dictionary<Incident, FamilyNews>(ReferenceEqualityComparer.Instance);
-        foreach (var (family, members) in families.Take())
+        var sameKinds = from incident in incidents
+                        let task = incident.IsOfTask() ? tasks?.Find(new TaskId((long)incident.Subject)) : null
+                        where task is not null
+                        group (incident, task) by (incident.Kind, task.Definition.Type);
+        foreach (var same in sameKinds)
         {
-            foreach (var incident in members.Incidents.Where(one => one.Name != family.Text))
-                news[incident] = Of(incident, family);
+            var isPeriodic = same.Key.Type == TaskType.Periodic;
+            var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentRoom.MaxTasks);
+            foreach (var (incident, task) in same)
+                families.Find(task.Definition)?.Incidents.Add(incident);
+            foreach (var (family, members) in families.Take())
+            {
+                var hasFew = isPeriodic && members.Incidents.Count <= ProblemLimits.Default.MaxSingles;
+                foreach (var incident in members.Incidents.Where(one => !hasFew && one.Name != family.Text))
+                    news[incident] = Of(incident, family) with { IsPeriodic = isPeriodic };
+            }
         }
 
         return news;
     }
 
-    private static FamilyNews Of(Incident incident, FamilyName family) => AlertMessage.IsOver(incident)
-        ? new(family, incident.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered, Cause: default)
-        : new(family, TaskNews.Failed, (incident.HttpStatus, incident.Work, StoredErrors.GroupOf(incident.Detail)));
+    private static FamilyNews Of(Incident incident, FamilyName family)
+    {
+        var isOver = AlertMessage.IsOver(incident);
+        if (incident.Kind == IncidentKind.RunsOutstanding)
+            return new(family, isOver ? TaskNews.NothingOutstanding : TaskNews.Outstanding, Cause: default);
+        return isOver
+            ? new(family, incident.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered, Cause: default)
+            : new(family, TaskNews.Failed, (incident.HttpStatus, incident.Work, StoredErrors.GroupOf(incident.Detail)));
+    }
 
     private sealed class Members : IFamilyGroup<Members>
     {

@@ -12,14 +12,14 @@ namespace XCron.Daemon.Node.Alerts;
 internal sealed class IncidentMemory
 {
     // Both are by the number of the incident.
-    private readonly Dictionary<long, string> _patterns = [];
+    private readonly Dictionary<long, Finding> _merged = [];
     private readonly Dictionary<long, long> _lowestCounts = [];
 
     public void KeepOnly(IEnumerable<OpenIncident> open)
     {
         foreach (var ended in _lowestCounts.Keys.Except(open.Select(static one => one.Stored.Opened)).ToArray())
         {
-            _patterns.Remove(ended);
+            _merged.Remove(ended);
             _lowestCounts.Remove(ended);
         }
     }
@@ -55,17 +55,17 @@ internal sealed class IncidentMemory
         {
             var incident = Array.Find(open, one => one.Key == own) ?? Array.Find(
                 orphans, one => StoredFindings.Includes(found, one.Reported) || IsRemainderOf(found, one));
-            if (incident is not null && found.Match is { } pattern)
-                _patterns[incident.Stored.Opened] = pattern;
+            if (incident is not null && found is { Match: not null } or { Type: not null })
+                _merged[incident.Stored.Opened] = found;
             return incident?.Key ?? own;
         }
 
         // Whether the problem is what remains after the merged problem of the incident has fallen apart.
         bool IsRemainderOf(Finding found, OpenIncident former)
         {
-            var merged = _patterns.GetValueOrDefault(former.Stored.Opened) ?? former.Reported.Match;
-            return StoredFindings.Includes(former.Reported with { Match = merged }, found)
-                && !Array.Exists(current, other => other.Kind == found.Kind && other.Match == merged);
+            var merged = _merged.GetValueOrDefault(former.Stored.Opened) ?? former.Reported;
+            return StoredFindings.Includes(merged, found) && !Array.Exists(
+                current, other => other.Kind == found.Kind && other.IsOfMany && other.Name == merged.Name);
         }
     }
 }

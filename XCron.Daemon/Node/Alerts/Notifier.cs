@@ -1,3 +1,4 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
@@ -60,6 +61,9 @@ internal sealed class Notifier(
 
     // The result of the last message, until it is in the log. No other message is sent before that.
     private RecordAlert? _unrecorded;
+
+    /// <summary>Returns the findings about the tasks of this address, so that a message has current counts.</summary>
+    public Func<Finding[]> FindCurrent { private get; init; } = static () => [];
 
     private bool IsForPeople => to.Product != AlertProduct.Webhook;
 
@@ -128,7 +132,7 @@ internal sealed class Notifier(
             return;
         news = NewsOf(tasks.Alerts);
         if (news.FindUrgent().Length > 0)
-            await DeliverAsync(new AlertMessage(news, options, tasks, NowMs, to.Tasks), stopping);
+            await DeliverAsync(new AlertMessage(news, options, tasks, NowMs, to.Tasks, FindCurrent), stopping);
     }
 
     private AlertNews NewsOf(AlertState state)
@@ -227,7 +231,7 @@ internal sealed class Notifier(
     /// </summary>
     private static string IdOf(AlertMessage message)
     {
-        var id = $"alert-{message.Incidents[0].BeganMs}-{message.News.UpTo}";
+        var id = $"alert-{message.News.Incidents[0].BeganMs}-{message.News.UpTo}";
         var settled = message.News.Unsteady.Values.FirstOrDefault(static news => news.Trend != Trend.ComesAndGoes);
         return settled is null ? id : $"{id}-{settled.Incident.Subject}";
     }

@@ -1,6 +1,5 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -12,7 +11,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Reports an outage after its end. Register it as an observer of the state. There are two kinds of outage:
+/// Notices an outage after its end, which the <see cref="Reconciler"/> then reports. Register it as an observer of the
+/// state. There are two kinds of outage:
 /// <list type="bullet">
 /// <item>No node could send, so the log has a gap before a renewal. Every node that sees that renewal when it is new
 /// reports the gap, and the state keeps the first report.</item>
@@ -25,8 +25,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// </remarks>
 /// <param name="settled">Completes when the time can be trusted.</param>
 /// <param name="time">The time of the cluster.</param>
-internal sealed class OutageWatch(
-    ITaskReader tasks, IReplica replica, IClusterHealth cluster, Task settled, TimeProvider time)
+internal sealed class OutageWatch(ITaskReader tasks, IClusterHealth cluster, Task settled, TimeProvider time)
     : IStateObserver
 {
     private const long MinGapMs = 60_000;
@@ -47,8 +46,8 @@ internal sealed class OutageWatch(
     // The applier puts a gap here, with the tasks as they were at its end. The turn takes it.
     private Gap? _gap;
 
-    // Only for the turn: counted, and not in the log yet.
-    private Finding? _unreported;
+    // Written by the turn, read by the reconciler: counted, and not in the log yet.
+    private volatile Finding? _unreported;
 
     // Only for the turn: writes have failed for long enough, and the turn saw that last at this timestamp.
     private (Finding Outage, long Seen)? _failing;
@@ -126,7 +125,7 @@ internal sealed class OutageWatch(
     }
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
-    public async Task TurnAsync()
+    public Task TurnAsync()
     {
         if (settled.IsCompleted && Volatile.Read(ref _gap) is not null)
         {
@@ -137,19 +136,15 @@ internal sealed class OutageWatch(
         }
 
         WatchWrites();
-        if (_unreported is { } outage && await TryReportAsync(outage))
-            _unreported = null;
+        _unreported = FindUnreported();
         _isWorking = _unreported is not null || _failing is not null;
+        return Task.CompletedTask;
     }
+
+    /// <summary>An outage that is not in the state yet, or null. Thread-safe.</summary>
+    public Finding? FindUnreported() => _unreported is { } outage && !IsReported(outage) ? outage : null;
 
     private static bool IsInLimitedQueue(TaskRecord task) => task.Queue is { Limits.AreNone: false };
-
-    private async Task<bool> TryReportAsync(Finding outage)
-    {
-        var key = StoredFindings.KeyOf(outage, share: "");
-        var report = StoredFindings.EncodeReport(outage, key, share: "", NowMs);
-        return IsReported(outage) || await replica.ProposeAsync(report) is ProposeOutcome.Applied;
-    }
 
     /// <summary>False for an old renewal that this node applies while it catches up.</summary>
     private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;

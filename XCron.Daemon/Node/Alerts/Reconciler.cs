@@ -10,8 +10,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// The one way from a finding to an alert. It compares the findings with the open incidents, and proposes the
-/// differences. So nothing is lost if a node dies before it has reported a problem: the next one finds the same.
+/// Compares the findings with the open incidents, and proposes the differences, one command for each. So nothing is
+/// lost if a node dies before it has reported a problem: the next one finds the same. No other part of a node begins or
+/// ends an incident. The applier does, for the first tasks that fail (<see cref="TaskIncidents"/>).
 /// </summary>
 /// <remarks>
 /// The <em>watcher</em> is the owner of <see cref="Notifier.Shard"/>. An alert address with a prefix, such as "pay/",
@@ -19,6 +20,9 @@ namespace XCron.Daemon.Node.Alerts;
 /// </remarks>
 internal sealed class Reconciler
 {
+    /// <summary>If a family of periodic tasks or the rest has grown, its alert is sent again after this time.</summary>
+    private static readonly TimeSpan GrowthIsToldAfter = TimeSpan.FromHours(1);
+
     private readonly ProblemScope _scope;
     private readonly IReplica _replica;
     private readonly OwnerSession _self;
@@ -53,12 +57,18 @@ internal sealed class Reconciler
         EndQuietly,
     }
 
+    /// <summary>Returns an outage that this node has noticed, and that is not in the state yet.</summary>
+    public Func<Finding?> UnreportedOutage { private get; init; } = static () => null;
+
     private ITaskReader Tasks => _scope.Tasks;
 
     /// <summary>Call this every few seconds. A report that fails is repeated by the next call.</summary>
     /// <param name="isUpToDate">Asked again before each report, because the one before it can have taken long.</param>
     public async Task TurnAsync(ClusterFigures cluster, Func<bool> isUpToDate)
     {
+        if (UnreportedOutage() is { } outage)
+            await ProposeAsync(new(StoredFindings.KeyOf(outage, share: ""), Step.Begin, outage));
+
         var former = _neededSince;
         _neededSince = [];
         foreach (var change in cluster.Members.Any(member => member.Id == _self.Node) ? Plan(cluster) : [])
@@ -79,12 +89,15 @@ internal sealed class Reconciler
         OpenIncident[] open = [.. Tasks.OpenIncidents.Select(static one => new OpenIncident(one, one.ToFinding()))];
         _memory.KeepOnly(open);
         var watcher = Tasks.Ownership.Of(Notifier.Shard);
-        var isWatcher = watcher == _self && cluster.IsUpToDate;
+
+        // After a restart, the finders know the failed tasks only when the recent runs are seeded.
+        var seesAllTasks = cluster.IsUpToDate && _scope.Runs.Seeded.IsCompletedSuccessfully;
+        var isWatcher = watcher == _self && seesAllTasks;
 
         var everybody = new Audience(Team: null, Share: "");
         Finding[] found = [.. _finders.FindOfMembers(cluster), .. isWatcher ? _ofState.Find(everybody) : []];
         List<Change> changes = [.. Compare(everybody, found, open, cluster).Where(IsOwnJob)];
-        foreach (var to in cluster.IsUpToDate ? _options.To : [])
+        foreach (var to in seesAllTasks ? _options.To : [])
         {
             var team = new Audience(to.Tasks, StoredFindings.ShareOf(to.Hash));
             if (team.Team is not null && Notifier.SenderOf(to.Hash, Tasks) == _self)
@@ -100,7 +113,6 @@ internal sealed class Reconciler
             Reporter.Watcher => isWatcher,
             Reporter.ItsNode => change.Key.Subject == _self.Node.Value || (isWatcher && IsRemoved(change.Key, cluster)),
             Reporter.OtherNodes => isWatcher || (watcher != _self && change.Key.Subject == watcher.Node.Value),
-            Reporter.Applier => false,
         };
     }
 
@@ -108,14 +120,17 @@ internal sealed class Reconciler
     {
         var current = Array.FindAll(_finders.Weigh(all), static found => found.Severity.Alert != AlertNeed.None);
         var own = Array.FindAll(open, one => one.Share == audience.Share && !one.Stored.IsByApplier());
-        var known = Array.FindAll(open, one => IsKnownTo(audience.Team, one));
+        var known = Array.FindAll(open, one => IsKnownTo(audience, one));
         var unmatched = own.ToDictionary(static one => one.Key);
+        HashSet<string> kindsWithUntold = [];
         foreach (var same in _memory.Match(current, own, audience.Share))
         {
+            if (!unmatched.ContainsKey(same.Key) && same.All(static one => one.Severity.Listing != Listing.Problem))
+                kindsWithUntold.Add(same.First().Kind);
             var found = same.FirstOrDefault(one => BeginsAlert(one, known));
             var activeCount = same.Sum(static one => one.ActiveCount ?? one.Count);
             var reported = unmatched.Remove(same.Key, out var stored) ? _memory.AtLowest(stored, activeCount) : null;
-            if (found is not null && StepFor(found, reported, same.Key.Kind) is { } step)
+            if (found is not null && StepFor(found, reported, stored?.Stored) is { } step)
             {
                 var delay = step == Step.Update ? TimeSpan.Zero : ProblemKinds.Of(found).BeginsAfter;
                 yield return new(same.Key, step, found, delay, audience.Share);
@@ -127,11 +142,19 @@ internal sealed class Reconciler
         var silent = cluster.Members
             .Where(member => member.Condition is null || keys.Contains(new(IncidentKind.MemberGone, member.Id.Value)))
             .Select(static string? (member) => member.Host).ToHashSet();
-        foreach (var (key, (_, gone)) in unmatched)
+        foreach (var (key, incident) in unmatched)
         {
+            var gone = incident.Reported;
             var kind = ProblemKinds.Of(gone);
             if (kind.MayHide?.Invoke(gone, silent) == true)
                 continue;
+
+            // Runs can leave the rest while they are not well, and not bad enough for an alert of their own.
+            if (gone.Rest && kindsWithUntold.Contains(gone.Kind))
+            {
+                _memory.AtLowest(incident, activeCount: 0);
+                continue;
+            }
 
             // There is no all-clear for a problem that is now part of a merged one.
             var isQuiet = kind.EndsQuietly || current.Any(found => StoredFindings.Includes(found, gone));
@@ -141,11 +164,14 @@ internal sealed class Reconciler
     }
 
     /// <summary>Whether the addresses of a team, or those for everybody, have got the alert.</summary>
-    private static bool IsKnownTo(NamePrefix? team, OpenIncident open)
+    private static bool IsKnownTo(Audience audience, OpenIncident open)
     {
+        var team = audience.Team;
+        if (open.Stored.IsShare())
+            return open.Share == audience.Share;
         if (open.Stored.IsOfTask())
             return team?.Covers(open.Stored.Name) != false;
-        return !open.Stored.IsShare() && (team is null || open.Reported.ForTeams() is not null);
+        return team is null || open.Reported.ForTeams() is not null;
     }
 
     private static bool BeginsAlert(Finding found, OpenIncident[] open)
@@ -156,17 +182,22 @@ internal sealed class Reconciler
     }
 
     /// <param name="reported">What the open incident has reported, with the lowest count since, or null.</param>
-    private static Step? StepFor(Finding found, Finding? reported, IncidentKind storedAs)
+    private Step? StepFor(Finding found, Finding? reported, Incident? stored)
     {
-        if (reported is null)
+        if (reported is null || stored is null)
             return Step.Begin;
 
         // An incident that only paused runs have kept open alerts again at any count.
         var wasSuspended = found.ActiveCount is not null && reported.Count == 0;
         var isNews = ProblemKinds.Of(found).IsNews?.Invoke(found, reported) == true;
-        if (isNews || wasSuspended || Findings.IsMuchWorse(found.Count, reported.Count))
+        var count = found.ProblemCount ?? found.Count;
+
+        // Each periodic task is a job of its own, so somebody must hear that further ones are in trouble.
+        var hasGrown = found is { Type: not null } or { Rest: true } && count > reported.Count
+            && _scope.NowMs - stored.BeganMs >= GrowthIsToldAfter.TotalMilliseconds;
+        if (isNews || wasSuspended || hasGrown || Findings.IsMuchWorse(count, reported.Count))
             return Step.Replace;
-        return storedAs.FollowsDetail() && found.Detail != reported.Detail ? Step.Update : null;
+        return stored.Kind.FollowsDetail() && found.Detail != reported.Detail ? Step.Update : null;
     }
 
     private static bool IsRemoved(IncidentKey key, ClusterFigures cluster) =>
@@ -174,7 +205,9 @@ internal sealed class Reconciler
 
     private async Task ProposeAsync(Change change)
     {
-        if (change.Step is Step.Replace or Step.End or Step.EndQuietly)
+        // Members of 0.11 cannot replace an incident in one command.
+        var replaces = change.Step == Step.Replace && Tasks.Version.Has(Rule.AtomicIncidents);
+        if (change.Step is Step.Replace or Step.End or Step.EndQuietly && !replaces)
         {
             // The all-clear of the kind Finding is worded from its detail. That of the others says how they have ended.
             var keepsDetail = change.Key.Kind == IncidentKind.Finding || change.Step != Step.End;
@@ -195,7 +228,7 @@ internal sealed class Reconciler
         if (change.Step is Step.Begin or Step.Update or Step.Replace)
         {
             await _replica.ProposeAsync(
-                StoredFindings.EncodeReport(change.Found, change.Key, change.Share, _scope.NowMs));
+                StoredFindings.EncodeReport(change.Found, change.Key, change.Share, _scope.NowMs, replaces));
         }
     }
 

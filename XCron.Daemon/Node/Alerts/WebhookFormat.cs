@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
@@ -28,7 +29,8 @@ internal static class WebhookFormat
     {
         json.WriteStartObject();
         var found = message.FindingOf(incident);
-        json.WriteString("kind"u8, found.Kind);
+        var isOfOneTask = found.Is(TaskProblems.TasksFailing) && !found.IsOfMany;
+        json.WriteString("kind"u8, isOfOneTask ? TaskProblems.TaskFailingName : found.Kind);
         json.WriteBoolean("over"u8, AlertMessage.IsOver(incident));
         if (incident.Dismissed)
             json.WriteBoolean("dismissed"u8, true);
@@ -50,7 +52,11 @@ internal static class WebhookFormat
             json.WriteString("command"u8, command);
         if (details is not null)
             WriteTask(json, incident, details);
-        if (ProblemKinds.Of(found).CountsRuns)
+        else if (found is { IsOfMany: false, Run: { } run })
+            WriteRun(json, incident, run, hasRunId: true);
+        else if (!AlertMessage.IsOver(incident))
+            WriteIfAny(json, "answer", found.Answer);
+        if (ProblemKinds.Of(found).CountsRuns || found.IsOfMany)
             json.WriteNumber("count"u8, found.Count);
         if (found.Endpoint is not null)
             json.WriteString("endpoint"u8, found.Endpoint);
@@ -66,38 +72,45 @@ internal static class WebhookFormat
     private static void WriteTask(Utf8JsonWriter json, Incident incident, TaskAlert details)
     {
         var own = details.Own;
-        var blocker = details.Blocker;
-        json.WriteString("task_id"u8, own.TaskId);
 
         // The command is about the run that blocks. If that is another one, next_repair has its id.
         var isOwn = details.Run is not { } run || (run.TaskId, run.ScheduledTime) == (own.TaskId, own.ScheduledTime);
-        WriteIfAny("run_id", isOwn ? own.RunId : null);
-        json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(own.ScheduledTime.UnixMs));
-        if (incident.Kind == IncidentKind.TaskFailing)
+        WriteRun(json, incident, own, hasRunId: isOwn);
+        if (incident.Kind == IncidentKind.TaskFailing && !AlertMessage.IsOver(incident))
         {
             json.WriteNumber("attempts"u8, incident.Attempts);
             json.WriteNumber("http_status"u8, incident.HttpStatus);
         }
 
-        WriteIfAny("cause", incident.Kind == IncidentKind.RunsOutstanding ? own.Cause : null);
-        WriteIfAny("work", own.Work);
-        WriteIfAny("work_detail", own.WorkDetail);
-        WriteIfAny("answer", own.Answer);
-        if (blocker is not null)
+        WriteIfAny(json, "cause", incident.Kind == IncidentKind.RunsOutstanding ? own.Cause : null);
+        if (details.Blocker is { } blocker)
         {
             json.WriteStartObject("next_repair"u8);
-            WriteIfAny("name", blocker.Name);
-            WriteIfAny("run_id", blocker.RunId);
+            WriteIfAny(json, "name", blocker.Name);
+            WriteIfAny(json, "run_id", blocker.RunId);
             json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(blocker.ScheduledTime.UnixMs));
             json.WriteNumber("waiting"u8, blocker.Waiting);
             json.WriteBoolean("needs_person"u8, blocker.NeedsPerson);
             json.WriteEndObject();
         }
+    }
 
-        void WriteIfAny(string name, string? value)
-        {
-            if (!string.IsNullOrEmpty(value))
-                json.WriteString(name, value);
-        }
+    /// <summary>An all-clear names the run that had failed, but does not describe its failure.</summary>
+    private static void WriteRun(Utf8JsonWriter json, Incident incident, TaskTime run, bool hasRunId)
+    {
+        json.WriteString("task_id"u8, run.TaskId);
+        WriteIfAny(json, "run_id", hasRunId ? run.RunId : null);
+        json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(run.ScheduledTime.UnixMs));
+        if (AlertMessage.IsOver(incident))
+            return;
+        WriteIfAny(json, "work", run.Work);
+        WriteIfAny(json, "work_detail", run.WorkDetail);
+        WriteIfAny(json, "answer", run.Answer);
+    }
+
+    private static void WriteIfAny(Utf8JsonWriter json, string name, string? value)
+    {
+        if (!string.IsNullOrEmpty(value))
+            json.WriteString(name, value);
     }
 }

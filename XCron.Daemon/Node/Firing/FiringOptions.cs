@@ -61,6 +61,9 @@ internal sealed class FiringOptions
     /// <summary>Whether memory or disk space is so low that runs must make tasks grow as little as possible.</summary>
     public Func<bool> IsSpaceScarce { get; init; } = static () => false;
 
+    /// <summary>Returns the limit for the memory of all tasks.</summary>
+    public Func<long> MaxTaskBytes { get; init; } = static () => long.MaxValue;
+
     /// <summary>
     /// Makes the secret of a token. A new Guid has 122 bits from the secure generator of the operating system, and
     /// needs no OpenSSL.

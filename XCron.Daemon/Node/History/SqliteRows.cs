@@ -135,8 +135,7 @@ internal static class SqliteRows
         if (query.Run != 0)
             yield return ("run = ?", [query.Run]);
 
-        // Only one-time tasks have a family or match a pattern.
-        var wantedType = (query.Family ?? query.Match) is null ? query.Type : TaskType.OneShot;
+        var wantedType = query.SelectedType;
         if (wantedType is { } type)
             yield return ("type = ?", [(long)type]);
 

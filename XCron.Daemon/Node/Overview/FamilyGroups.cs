@@ -5,7 +5,7 @@ using XCron.Daemon.State.Encodings;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Sorts one-time tasks into a bounded number of groups, usually one for each family. A family is a name with * in
+/// Sorts tasks of one type into a bounded number of groups, usually one for each family. A family is a name with * in
 /// place of each id, such as order/*/cancel. If the ids look like words, each task seems to be a family of its own. So
 /// this class merges such families by <see cref="IdGuess"/> whenever it is full, and a million random ids need no more
 /// room than a thousand. Not thread-safe.

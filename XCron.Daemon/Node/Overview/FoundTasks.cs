@@ -1,3 +1,4 @@
+using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
@@ -13,4 +14,6 @@ internal static class FoundTasks
         Name = ResponseValue.OrNull(task.Name),
         Title = ResponseValue.OrNull(task.Title),
     };
+
+    public static TaskId IdOf(FoundTask task) => new(long.Parse(task.TaskId, CultureInfo.InvariantCulture));
 }

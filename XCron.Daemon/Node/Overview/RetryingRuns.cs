@@ -29,10 +29,13 @@ internal sealed class RetryingRuns(
             return query.AlsoSuspended ? FindWithWorker(task) : null;
         if (unsent.Run is not { IsFailing: true } run)
             return null;
-        if (task.Definition.Type == TaskType.Periodic && !IsOwnNews(task, unsent))
-            return null;
+        var isOwnNews = task.Definition.Type != TaskType.Periodic || IsOwnNews(task, unsent);
         if (isPaused)
-            return new(unsent.SinceMs, IsProblem: false) { IsSuspended = true, IsPaused = true };
+            return isOwnNews ? new(unsent.SinceMs, IsProblem: false) { IsSuspended = true, IsPaused = true } : null;
+
+        // Such a run is counted with its family. It has no age, so it neither begins an alert nor keeps one open.
+        if (!isOwnNews)
+            return query.IsByEndpoint ? null : new(nowMs, IsProblem: false) { Last = run.LastAttempt };
 
         // After the resume of its queue, the run has all of its retry.for again.
         if (queue?.RetriesFromMs > unsent.RetryTime.FromMs)

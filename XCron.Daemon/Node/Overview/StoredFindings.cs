@@ -47,19 +47,20 @@ internal static class StoredFindings
         var kind = OwnKinds.GetValueOrDefault(declared.AlertName, IncidentKind.Finding);
         if (kind == IncidentKind.CalendarEnding)
             return new(kind, (ulong)StoredCalendar.HashOf(Encoding.UTF8.GetBytes(found.Name!)));
-        if (kind != IncidentKind.Finding)
+        if (kind is not (IncidentKind.Finding or IncidentKind.RunsOutstanding))
             return new(kind, found.NodeId);
 
         var subject = declared.Subject(found) is { } text ? $"{found.Kind} {text}" : found.Kind;
         var hash = ManagedSha256.Of(Encoding.UTF8.GetBytes(share + subject));
-        return new(kind, BinaryPrimitives.ReadUInt64LittleEndian(hash));
+        return new(IncidentKind.Finding, BinaryPrimitives.ReadUInt64LittleEndian(hash));
     }
 
     /// <summary>The name of the incidents that are only for the alert address with this hash.</summary>
     public static string ShareOf(ulong address) => $"{address:x16}";
 
     /// <summary>The command that begins an incident, or gives it a new detail.</summary>
-    public static byte[] EncodeReport(Finding found, IncidentKey key, string share, long nowMs)
+    /// <param name="replaces">Whether an open incident ends without a message, and this one begins in its place.</param>
+    public static byte[] EncodeReport(Finding found, IncidentKey key, string share, long nowMs, bool replaces = false)
     {
         var json = JsonOf(found with { Since = found.Since ?? new Moment(nowMs), Tasks = found.Tasks?.Take(MaxTasks) });
         var hasOwnKind = key.Kind != IncidentKind.Finding;
@@ -71,6 +72,7 @@ internal static class StoredFindings
             Host = hasOwnKind ? found.Name ?? "" : share,
             Detail = hasOwnKind ? found.Detail ?? "" : json,
             Finding = hasOwnKind ? json : "",
+            Replaces = replaces,
         });
     }
 
@@ -103,9 +105,9 @@ internal static class StoredFindings
             && (kind.Subject(alert) == kind.Subject(found) || Includes(alert, found) || Includes(found, alert));
     }
 
-    /// <summary>Whether the first finding has a pattern that covers the name of the second.</summary>
-    public static bool Includes(Finding merged, Finding found) => merged.Kind == found.Kind
-        && merged.Match is { } pattern && found.Name is { } name && NamePattern.Matches(pattern, name);
+    /// <summary>Whether the first finding joins several, and the second is one of them.</summary>
+    public static bool Includes(Finding merged, Finding found) =>
+        merged.Kind == found.Kind && merged.Covers(found.Name ?? found.WaitsFor?.Name ?? found.Backfill?.Name);
 
     /// <summary>
     /// Null unless the incident holds a finding of which every team may know. A team learns about its own tasks from

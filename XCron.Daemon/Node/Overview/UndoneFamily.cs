@@ -1,9 +1,8 @@
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
-using XCron.Daemon.State.Store;
-using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
@@ -41,6 +40,15 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
 
     /// <summary>Whether an action in bulk could change the task. See <see cref="UndoneFilters.Selects"/>.</summary>
     public bool IsSelected { get; init; }
+
+    /// <summary>Whether the task has an open run. An ended one is the better example.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>Status lists the lowest first. Null for the oldest first.</summary>
+    public (int Class, long TimeMs)? Rank { get; init; }
+
+    /// <summary>The kind of the problem that explains it, or null.</summary>
+    public string? CausedBy { get; init; }
 }
 
 /// <summary>Facts about a run that change the advice for its whole family.</summary>
@@ -73,12 +81,18 @@ internal enum UndoneTraits
 
     /// <summary>Several tasks have failed at the service of the retrying run since its last success.</summary>
     ServiceFailsNow = 256,
+
+    /// <summary>An open alert is about the task or its family.</summary>
+    Alerted = 512,
+
+    /// <summary>The task needs an alert, and the applier had no room for its incident.</summary>
+    WithoutIncident = 1024,
 }
 
 /// <summary>
 /// The runs that status shows as one finding: those of one periodic task, one endpoint or one family. A family is the
-/// one-time tasks whose names differ only in ids, such as order/*/cancel. <see cref="UndoneRuns"/> fills it during one
-/// search, and afterwards nobody changes it.
+/// tasks of one type whose names differ only in ids, such as order/*/cancel. <see cref="UndoneFamilies"/> fills it
+/// during one search, and afterwards nobody changes it.
 /// </summary>
 internal sealed class UndoneFamily(UndonePart part)
 {
@@ -96,6 +110,12 @@ internal sealed class UndoneFamily(UndonePart part)
     // The queue of all runs so far. Null before the first run, and empty if they have none or different ones.
     private string? _queue;
 
+    // The same for the kind of their cause.
+    private string? _causedBy;
+
+    // The latest failed attempt that has stored a response.
+    private FinishedRun? _answered;
+
     // The earliest RetryDueMs of the runs.
     private long _retryDueMs = long.MaxValue;
 
@@ -104,6 +124,15 @@ internal sealed class UndoneFamily(UndonePart part)
 
     /// <summary>Whether a client selects these tasks with the API's filter "match", and not with "family".</summary>
     public bool IsPattern { get; set; }
+
+    /// <summary>Whether it is one periodic task under its own name.</summary>
+    public bool IsSingle { get; set; }
+
+    /// <summary>Whether only the rest counts it. It is returned so that its open alert gets no all-clear.</summary>
+    public bool IsUnlisted { get; set; }
+
+    /// <summary>Whether the rest may have further tasks of it.</summary>
+    public bool MayHaveMore { get; set; }
 
     /// <summary>Whether an action in bulk with this name changes some of these tasks, and no other tasks.</summary>
     public bool HasExactFilter { get; set; }
@@ -122,6 +151,15 @@ internal sealed class UndoneFamily(UndonePart part)
     public bool IsPeriodic { get; private set; }
 
     public long Count { get; private set; }
+
+    /// <inheritdoc cref="UndoneRun.Rank"/>
+    public (int Class, long TimeMs) Rank { get; private set; } = (int.MaxValue, 0);
+
+    /// <summary>Null unless a problem of this kind explains all runs.</summary>
+    public string? CausedBy => ResponseValue.OrNull(_causedBy ?? "");
+
+    /// <summary>A response that came with the error of the example. In a large outage, most runs store none.</summary>
+    public string? Answer => _answered?.Error == Example.Last?.Error ? _answered?.Answer : null;
 
     /// <summary>How many of the retrying runs are paused.</summary>
     public long Paused { get; private set; }
@@ -155,7 +193,9 @@ internal sealed class UndoneFamily(UndonePart part)
         {
             joined.Name = part.Name;
             joined.IsPattern = part.IsPattern;
-            joined.IsPeriodic = part.IsPeriodic;
+            joined.IsSingle = part.IsSingle;
+            joined.IsUnlisted = part.IsUnlisted;
+            joined.MayHaveMore = part.MayHaveMore;
             joined.Add(part);
         }
 
@@ -164,43 +204,49 @@ internal sealed class UndoneFamily(UndonePart part)
 
     public bool AreRetriesHeldBack(long nowMs) => _retryDueMs < nowMs - OnTimeMs;
 
-    public void Add(in TaskFrame task, in UndoneRun run)
+    public void Add(TaskId id, EncodedDefinition task, in UndoneRun run)
     {
         Add(run.Count, run.SinceMs, run.RetryDueMs, run.Traits);
-        IsPeriodic = task.Definition.Type == TaskType.Periodic;
+        IsPeriodic = task.Type == TaskType.Periodic;
         IsProblem |= run.IsProblem;
         Selected += run.IsSelected ? 1 : 0;
         Paused += run.IsPaused ? 1 : 0;
         if (run.Pause is { } pause)
             Pauses.Add(pause);
-        AddQueue(Encoding.UTF8.GetString(task.Definition.Queue));
+        _queue = Common(_queue, Encoding.UTF8.GetString(task.Queue));
+        _causedBy = Common(_causedBy, run.CausedBy ?? "");
+        AddRank(run.Rank ?? (0, run.SinceMs));
+        AddAnswer(run.Last);
 
-        var endpoint = EndpointUrl.Of(task.Definition.Utf8Url);
+        var endpoint = EndpointUrl.Of(task.Utf8Url);
         if (run.Last is { Status: not RunStatus.Skipped } last)
             Causes.Add(last, run.IsLastAtFormerUrl || last.IsUrlChanged ? "" : endpoint);
 
         var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
-        var rank = (HasEnded: !task.IsRunning, canBeSent, !run.IsLastAtFormerUrl, run.Last?.EndMs ?? 0);
+        var rank = (HasEnded: !run.IsOpen, canBeSent, !run.IsLastAtFormerUrl, run.Last?.EndMs ?? 0);
         if (rank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = rank;
-            Example = (task.Id, run.Last, endpoint);
+            Example = (id, run.Last, endpoint);
         }
 
         if (_tasks.Count < MaxNamedTasks || run.Note is not null)
-            Keep(FoundTasks.Of(task.Id, task.Definition) with { Detail = run.Note });
+            Keep(FoundTasks.Of(id, task) with { Detail = run.Note });
     }
 
-    public void Add(UndoneFamily other, int maxNamed = MaxNamedTasks)
+    public void Add(UndoneFamily other, int maxNamed = int.MaxValue)
     {
         Add(other.Count, other.SinceMs, other._retryDueMs, other.Traits);
+        IsPeriodic |= other.IsPeriodic;
         IsProblem |= other.IsProblem;
         Selected += other.Selected;
         Paused += other.Paused;
         Pauses.Add(other.Pauses);
         Causes.Add(other.Causes);
-        if (other._queue is { } queue)
-            AddQueue(queue);
+        _queue = Common(_queue, other._queue);
+        _causedBy = Common(_causedBy, other._causedBy);
+        AddRank(other.Rank);
+        AddAnswer(other._answered);
         if (other._exampleRank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = other._exampleRank;
@@ -223,7 +269,16 @@ internal sealed class UndoneFamily(UndonePart part)
             _tasks.RemoveAt(MaxNamedTasks);
     }
 
-    private void AddQueue(string queue) => _queue = _queue is null || _queue == queue ? queue : "";
+    private static string? Common(string? one, string? other) =>
+        one is null || other is null || one == other ? one ?? other : "";
+
+    private void AddRank((int Class, long TimeMs) rank) => Rank = rank.CompareTo(Rank) < 0 ? rank : Rank;
+
+    private void AddAnswer(FinishedRun? attempt)
+    {
+        if (attempt is { Answer: not "" } && attempt.EndMs >= (_answered?.EndMs ?? 0))
+            _answered = attempt;
+    }
 
     private void Add(long count, long sinceMs, long retryDueMs, UndoneTraits traits)
     {
@@ -234,95 +289,12 @@ internal sealed class UndoneFamily(UndonePart part)
     }
 }
 
-/// <summary>Sorts the runs of one search into families. Not thread-safe.</summary>
-internal sealed class UndoneFamilies(UndoneQuery query)
-{
-    /// <summary>How many groups a search keeps apart. The tasks of further groups are summed up as the rest.</summary>
-    private const int MaxGroups = 1000;
-
-    private readonly FamilyGroups<Parts> _families =
-        new(query.IsByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxGroups);
-
-    private readonly List<(FamilyName Name, Parts Group)> _periodic = [];
-    private readonly Parts _others = new();
-
-    public void Add(in TaskFrame task, in UndoneRun run)
-    {
-        // Nothing reports on the suspended runs of a quiet task. The figures of endpoints count all tasks.
-        var isQuiet = task.Definition.IsWithoutAlert && !query.IsByEndpoint;
-        var part = run switch
-        {
-            { IsSuspended: true } => UndonePart.Suspended,
-            _ when isQuiet => UndonePart.Quiet,
-            _ => run.IsProblem ? UndonePart.Problem : UndonePart.Notice,
-        };
-        if (!(isQuiet && run.IsSuspended))
-            (GroupOf(task) ?? _others).Of(part).Add(task, run);
-    }
-
-    /// <summary>The problems come first. Call it once.</summary>
-    public UndoneFamily[] Take()
-    {
-        List<(FamilyName Name, Parts Group)> all = [.. _periodic, .. _families.Take()];
-        return [.. Enum.GetValues<UndonePart>().SelectMany(part => Take(all, part))];
-    }
-
-    /// <summary>Returns the oldest families, followed by one entry for the rest if there are more.</summary>
-    private IEnumerable<UndoneFamily> Take(List<(FamilyName Name, Parts Group)> all, UndonePart part)
-    {
-        foreach (var (name, group) in all)
-        {
-            var family = group.Of(part);
-            family.Name = name.Text;
-            family.IsPattern = name.IsPattern;
-        }
-
-        // An alert must find the runs that keep it open, however many other families there are.
-        var listsAll = query.IsByEndpoint || (query.AlsoSuspended && part != UndonePart.Problem);
-        var maxListedFamilies = listsAll ? MaxGroups : Findings.MaxOfKind;
-        var others = _others.Of(part);
-        var oldestFirst = all.Select(one => one.Group.Of(part)).Where(static one => one.Count > 0)
-            .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
-        foreach (var family in oldestFirst.Skip(maxListedFamilies))
-            others.Add(family, maxNamed: 1);
-        return oldestFirst.Take(maxListedFamilies).Concat(others.Count == 0 ? [] : [others]);
-    }
-
-    /// <summary>Returns null if there is no room for a further group.</summary>
-    private Parts? GroupOf(in TaskFrame task)
-    {
-        if (task.Definition.Type != TaskType.Periodic)
-            return _families.Find(task.Definition);
-        if (_periodic.Count == MaxGroups)
-            return null;
-
-        _periodic.Add((new(task.Definition.Name, IsPattern: false), new()));
-        return _periodic[^1].Group;
-    }
-
-    /// <summary>
-    /// The runs of one family. Its parts stay one group while similar families are merged under a common name. In an
-    /// outage, one run is late first, and many similar runs are still notices. The problem then has the common name
-    /// from the start, and is not renamed when the others become late.
-    /// </summary>
-    private sealed class Parts : IFamilyGroup<Parts>
-    {
-        private readonly UndoneFamily?[] _parts = new UndoneFamily?[(int)UndonePart.Suspended + 1];
-
-        public UndoneFamily Of(UndonePart part) => _parts[(int)part] ??= new(part);
-
-        public void Add(Parts other)
-        {
-            foreach (var family in other._parts.OfType<UndoneFamily>())
-                Of(family.Part).Add(family);
-        }
-    }
-}
-
 /// <summary>The runs of a family that share a finding.</summary>
 internal enum UndonePart
 {
     Problem,
+
+    /// <summary>Runs that need no alert of their own.</summary>
     Notice,
 
     /// <summary>The runs of tasks with "alert": false.</summary>

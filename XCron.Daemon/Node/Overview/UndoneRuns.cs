@@ -7,6 +7,7 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
@@ -70,7 +71,7 @@ internal sealed class UndoneRuns
     /// Judges only roughly, because very many tasks can have failed. Only the example of a family gets the full
     /// <c>RepairCheck</c>, in status.
     /// </summary>
-    private static UndoneRun? JudgeFailed(TaskRecord task, long nowMs)
+    private static UndoneRun? JudgeFailed(TaskRecord task, TaskIncidentIds incidents, long nowMs)
     {
         if (task.OpenFailure is not { } failure)
             return null;
@@ -86,7 +87,7 @@ internal sealed class UndoneRuns
             Last = failure,
             Traits = (isPast ? UndoneTraits.PastDeadline : UndoneTraits.InTime)
                 | (needsDecision ? UndoneTraits.NeedsDecision : UndoneTraits.None)
-                | (isInDoubt ? UndoneTraits.InDoubt : UndoneTraits.None),
+                | (isInDoubt ? UndoneTraits.InDoubt : UndoneTraits.None) | incidents.TraitsOf(task.Id),
         };
     }
 
@@ -118,14 +119,17 @@ internal sealed class UndoneRuns
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var (ids, judge) = PlanSearch(query, nowMs, lateByMs);
-        var families = new UndoneFamilies(query);
+        var families = new UndoneFamilies(query.Limits, FindAlerted(query), query.IsByEndpoint);
         var dueByMs = query.What == Undone.Paused ? nowMs : lateByMs;
         using var scan = ids is null ? new TaskScan(_tasks) { DueByMs = dueByMs } : new TaskScan(_tasks, ids);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
             if (IsWanted(query, task) && judge(task) is { } run)
-                families.Add(task, run with { IsSelected = UndoneFilters.Selects(query.What, task) });
+            {
+                run = run with { IsSelected = UndoneFilters.Selects(query.What, task), IsOpen = task.IsRunning };
+                families.Add(task.Id, task.Definition, run);
+            }
         }
 
         var all = families.Take();
@@ -140,6 +144,20 @@ internal sealed class UndoneRuns
         }
 
         return all;
+    }
+
+    private AlertedTasks FindAlerted(UndoneQuery query)
+    {
+        var kind = query.What switch
+        {
+            Undone.Retrying => TaskProblems.RunsRetrying,
+            Undone.Paused => TaskProblems.RunsPaused,
+            Undone.OnLateNode => TaskProblems.RunsWaiting,
+            Undone.Failed => TaskProblems.TasksFailing,
+            Undone.Expired => TaskProblems.RunsExpired,
+            Undone.FailedAgain => TaskProblems.RetryFailed,
+        };
+        return new(query.IsByEndpoint ? [] : _tasks.OpenIncidents.FindingsOf(kind));
     }
 
     /// <summary>
@@ -157,7 +175,9 @@ internal sealed class UndoneRuns
             case Undone.OnLateNode:
                 return (null, new LateNodes(_tasks, query.Slots, nowMs, lateByMs).Judge);
             case Undone.Failed:
-                return (_candidates(query.What), (in task) => JudgeFailed(task.ToRecord(queue: null), nowMs));
+                var failed = _candidates(query.What);
+                var incidents = new TaskIncidentIds(_tasks, IncidentKind.TaskFailing);
+                return (failed, (in task) => JudgeFailed(task.ToRecord(queue: null), incidents, nowMs));
             case Undone.Expired:
                 return (_candidates(query.What), (in task) => JudgeExpired(task, nowMs));
             case Undone.FailedAgain:
@@ -251,6 +271,8 @@ internal sealed record UndoneQuery(Undone What)
 
     /// <summary>Only for <see cref="Undone.OnLateNode"/>.</summary>
     public SlotLimits Slots { get; init; }
+
+    public ProblemLimits Limits { get; init; } = ProblemLimits.Default;
 
     /// <summary>Only the tasks whose names have this prefix. Null for all tasks.</summary>
     public NamePrefix? Team { get; init; }

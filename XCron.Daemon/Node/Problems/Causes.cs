@@ -85,7 +85,8 @@ internal static class Causes
             return rule.When(cause, found);
 
         // In all other cases, the finder has named the kind of the cause in CausedBy, and perhaps its task.
-        return cause.Kind == found.CausedBy && (found.CauseTaskId is null || IsAbout(cause, found.CauseTaskId));
+        return cause.Kind == found.CausedBy && (found.CauseTaskId is null || IsAbout(cause, found.CauseTaskId)
+            || cause.Covers(found.CauseTaskName));
     }
 
     /// <summary>Whether a problem may be about this task, which a consequence names in CauseTaskId.</summary>

@@ -13,147 +13,141 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Problems;
 
 /// <summary>
-/// Finds the problems tasks_failing, runs_outstanding and runs_unresolved, each once for a
-/// task. A run is outstanding if it has not succeeded within its task's done_within. A daily or rarer task without
-/// done_within has unresolved runs instead: those that have failed or were missed.
+/// Finds the problems tasks_failing, runs_outstanding and runs_unresolved, each once for a task or a family. A run is
+/// outstanding if it has not succeeded within its task's done_within. A daily or rarer task without done_within has
+/// unresolved runs instead: those that have failed or were missed. It reads every task that has such trouble.
 /// </summary>
-/// <remarks>The tasks with "alert": false get findings of their own, which are notices.</remarks>
 /// <param name="causes">The problems that may explain these problems.</param>
-/// <param name="isQuiet">Whether it reads only the tasks with "alert": false, or only the others.</param>
-internal sealed class FailureFinder(ProblemScope scope, Finding[] causes, bool isQuiet)
+internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
 {
     private readonly RunReports _reports = scope.Reports;
 
-    /// <summary>Finds runs_outstanding and tasks_failing.</summary>
-    /// <param name="causes">The findings so far.</param>
-    /// <param name="families">The findings about failed one-time tasks.</param>
-    public static IEnumerable<Finding> Find(ProblemScope scope, Finding[] causes, Finding[] families)
+    /// <summary>The tasks whose trouble no other problem explains come first.</summary>
+    public IEnumerable<Finding> FindOutstanding()
     {
-        var outstanding = ByIsQuiet(scope, scope.Tasks.Debts.FindOutstanding().Select(static one => one.Task));
-        var failingSinceMs = (scope.Runs.ReadFailingTasks(TaskType.Periodic) ?? [])
-            .ToDictionary(static task => task.Task, static task => task.SinceMs);
-        var failing = ByIsQuiet(scope, failingSinceMs.Keys);
-
-        // The stored total is that of the whole cluster, so only the runs of quiet tasks and of a team are added up.
-        var quietRuns = CountOutstanding(outstanding[true]);
-        var otherRuns = scope.Team is null
-            ? scope.Tasks.Debts.Outstanding.Runs - quietRuns
-            : CountOutstanding(outstanding[false]);
-        var problems = Array.FindAll(causes, static cause => cause.Severity.Listing == Listing.Problem);
-        return ForBoth(scope, problems, (finder, isQuiet) =>
-        [
-            .. finder.FindOutstanding(outstanding[isQuiet], isQuiet ? quietRuns : otherRuns),
-            .. finder.FindFailing(
-                failing[isQuiet].ToDictionary(static id => id, id => failingSinceMs[id]),
-                Array.FindAll(families, found => found.Severity == Severity.Of(isProblem: !isQuiet))),
-        ]);
-
-        long CountOutstanding(IEnumerable<TaskId> ids) =>
-            scope.Find(ids).Sum(task => (long)scope.Tasks.AccountOf(task).OutstandingCount);
-    }
-
-    public static IEnumerable<Finding> FindUnresolved(ProblemScope scope) =>
-        ForBoth(scope, causes: [], static (finder, _) => finder.FindUnresolved());
-
-    private static IEnumerable<Finding> ForBoth(
-        ProblemScope scope, Finding[] causes, Func<FailureFinder, bool, Finding[]> find) =>
-    [
-        .. find(new(scope, causes, isQuiet: false), false),
-        .. from found in find(new(scope, causes: [], isQuiet: true), true)
-           where found.Severity.Listing != Listing.None
-           select found with { Severity = Severity.Notice },
-    ];
-
-    private static ILookup<bool, TaskId> ByIsQuiet(ProblemScope scope, IEnumerable<TaskId> ids) =>
-        scope.Find(ids).ToLookup(static task => task.Definition.IsWithoutAlert, static task => task.Id);
-
-    /// <summary>The list is limited, so the tasks come first whose trouble no other problem explains.</summary>
-    private Finding[] FindOutstanding(IEnumerable<TaskId> ids, long count)
-    {
-        var accounts = Find(ids).Select(scope.Tasks.AccountOf);
-        List<Finding> unexplained = [];
-        List<Finding> caused = [];
-        foreach (var found in accounts.Take(TaskFinder.MaxTasks).Select(OfOutstanding).OfType<Finding>())
+        var ids = scope.Tasks.Debts.FindOutstanding().ConvertAll(static one => one.Task);
+        var incidents = new TaskIncidentIds(scope.Tasks, IncidentKind.RunsOutstanding);
+        var families = scope.NewFamilies(TaskProblems.RunsOutstanding);
+        foreach (var task in scope.Find(ids))
         {
-            var list = found.CausedBy is null ? unexplained : caused;
-            list.Add(found);
-            if (unexplained.Count > Findings.MaxOfKind)
-                break;
+            if (OfOutstanding(task) is not { } found)
+                continue;
+            var sinceMs = found.Since?.UnixMs ?? scope.NowMs;
+            families.Add(task.Id, task.Definition, new(sinceMs, IsProblem: true)
+            {
+                Count = found.Count,
+                CausedBy = found.CausedBy,
+                Rank = (found.CausedBy is null ? 0 : 1, found.Run!.ScheduledTime.UnixMs),
+                Traits = incidents.TraitsOf(task.Id),
+            });
         }
 
-        return Findings.NameFirst(TaskProblems.RunsOutstanding, [.. unexplained, .. caused], count);
+        return Describe(families, (task, family) => WithSeverity(OfOutstanding(task), family));
     }
 
     /// <summary>
-    /// The list is limited, so the most important tasks come first: tasks with done_within, such as a settlement, then
-    /// other periodic tasks, and then one-time tasks, such as orders.
+    /// The most important tasks come first: tasks with done_within, such as a settlement, then other periodic tasks,
+    /// and then one-time tasks, such as orders. Those that another problem explains come last.
     /// </summary>
-    private Finding[] FindFailing(Dictionary<TaskId, long> failingSinceMs, Finding[] oneTime)
+    /// <param name="oneTime">The findings about failed one-time tasks.</param>
+    public IEnumerable<Finding> FindFailing(Finding[] oneTime)
     {
-        var incidentSinceMs = TaskFinder.FailingIncidents(scope).ToDictionary(
-            static incident => new TaskId((long)incident.Subject), static incident => incident.BeganMs);
-        TaskRecord[] watchedWithFailures = [.. Find(scope.Tasks.Debts.FindWithFailures()).Take(TaskFinder.MaxTasks)];
+        var failingSinceMs = (scope.Runs.ReadFailingTasks(TaskType.Periodic) ?? [])
+            .ToDictionary(static task => task.Task, static task => task.SinceMs);
+        var watched = scope.Tasks.Debts.FindWithFailures();
+        var incidents = new TaskIncidentIds(scope.Tasks, IncidentKind.TaskFailing);
+        var families = scope.NewFamilies(TaskProblems.TasksFailing);
+        foreach (var task in scope.Find(failingSinceMs.Keys.Union(watched).Union(incidents.BeganMs.Keys).Order()))
+        {
+            // A run in order that keeps failing never ends. In older data, only its incident shows the failure.
+            var hasIncident = incidents.BeganMs.ContainsKey(task.Id);
+            var isFailing = task.HasFailed ? task.Definition.Type == TaskType.Periodic : hasIncident;
+            if (!isFailing && !(task.IsWatched && HasOlderFailureWithoutDebt(task)))
+                continue;
 
-        // Two kinds of task are failing although their last run has not failed. With in_order, a run that keeps failing
-        // is retried and never ends, so only its incident shows it. And a watched task can have an older failed run
-        // that is no debt (see HasOlderFailureWithoutDebt).
-        TaskRecord[] otherFailing =
-        [
-            .. Find(incidentSinceMs.Keys).Concat(watchedWithFailures.Where(HasOlderFailureWithoutDebt))
-                .Where(static task => !task.HasFailed).DistinctBy(static task => task.Id),
-        ];
-        var newestFirst = failingSinceMs.OrderByDescending(static pair => (pair.Value, pair.Key))
-            .Select(static pair => pair.Key);
-        var byImportance = watchedWithFailures.Where(static task => task.HasFailed).Concat(otherFailing)
-            .Concat(Find(newestFirst)).DistinctBy(static task => task.Id);
+            var sinceMs = SinceMsOf(task);
+            var causedBy = CauseOfFailure(task);
+            var needsAlert = isFailing && !TaskIncidents.FailsQuietly(task);
+            families.Add(task.Id, task.Definition, new(sinceMs, IsProblem: true)
+            {
+                Last = task.OpenFailure ?? task.Runs.FindFailing()?.LastAttempt,
+                CausedBy = causedBy,
+                Rank = (causedBy is not null ? 2 : task.IsWatched || !task.HasFailed ? 0 : 1, -sinceMs),
+                Traits = needsAlert ? incidents.TraitsOf(task.Id) : UndoneTraits.None,
+            });
+        }
 
-        // Each cause can explain one task, which then moves to the end. So take enough tasks to fill the list with
-        // unexplained ones, and one more.
-        var periodic = byImportance.Take(Findings.MaxOfKind + causes.Length + 1)
-            .Select(task => OfFailing(task, SinceMsOf(task.Id)));
+        var periodic = Describe(families, (task, family) => WithSeverity(OfFailing(task, SinceMsOf(task)), family));
+        return periodic.Concat(oneTime).GroupBy(static found => found.Severity.Listing).SelectMany(ShareList);
 
-        return Findings.NameFirst(
-            TaskProblems.TasksFailing,
-            [.. periodic.Concat(oneTime).OrderBy(static found => found.CausedBy is not null)],
-            failingSinceMs.Count + otherFailing.Length + oneTime.Sum(static found => found.Count));
-
-        long SinceMsOf(TaskId task) => failingSinceMs.GetValueOrDefault(task, incidentSinceMs.GetValueOrDefault(task));
+        long SinceMsOf(TaskRecord task) =>
+            failingSinceMs.TryGetValue(task.Id, out var sinceMs) || incidents.BeganMs.TryGetValue(task.Id, out sinceMs)
+                ? sinceMs
+                : scope.Tasks.AccountOf(task).LastFailureMs;
     }
 
-    /// <summary>
-    /// One finding for each task with unresolved runs, the latest first. Those of tasks that are failing come last, as
-    /// consequences. Only the findings that status lists have a run with advice.
-    /// </summary>
-    private Finding[] FindUnresolved()
+    /// <summary>The latest come first. Those of tasks that are failing come last, as consequences.</summary>
+    public IEnumerable<Finding> FindUnresolved()
     {
         var afterMs = scope.NowMs - (long)scope.FailedRetention.TotalMilliseconds;
-        var tasks = Find(scope.Tasks.Unresolved.After(afterMs)).Take(TaskFinder.MaxTasks).ToList();
-        var unresolved =
-            from task in tasks
-            let account = scope.Tasks.AccountOf(task)
-            let isFailing = task.HasFailed || (task.IsWatched && HasOlderFailureWithoutDebt(task))
-            let times = UnresolvedOf(account, afterMs, isFailing)
-            where times.Count > 0
-            orderby isFailing
-            select (Account: account, Times: times, IsFailing: isFailing);
-        Finding[] all =
-        [
-            .. unresolved.Select((one, index) =>
-                OfUnresolved(one.Account, one.Times, one.IsFailing, isListed: index < Findings.MaxOfKind)),
-        ];
-        var listed = Findings.NameFirst(TaskProblems.RunsUnresolved, all, all.Sum(static found => found.Count))
-            .Select(found => found with
+        var families = scope.NewFamilies(TaskProblems.RunsUnresolved);
+        foreach (var task in scope.Find(scope.Tasks.Unresolved.After(afterMs)))
+        {
+            var isFailing = IsFailing(task);
+            if (UnresolvedOf(scope.Tasks.AccountOf(task), afterMs, isFailing) is not [_, ..] times)
+                continue;
+            families.Add(task.Id, task.Definition, new(NoticedMsOf(times), IsProblem: !isFailing)
             {
-                More = found.Rest && tasks.Count == TaskFinder.MaxTasks,
-
-                // The alert for a failing task tells of its earlier failures too.
-                Severity = found.CausedBy is null ? Severity.Problem : Severity.WithoutAlert,
+                Count = times.Count,
+                CausedBy = isFailing ? TaskProblems.TasksFailing.Name : null,
+                Rank = (0, -task.Unresolved!.LastNoticedMs),
             });
+        }
 
-        // A task that newer ones have pushed out of the list must not be reported as repaired.
-        var unlisted = all.Skip(Findings.MaxOfKind).Select(static one => one with { Severity = Severity.Suspended });
-        return [.. listed, .. unlisted];
+        return Describe(families, (task, family) => OfUnresolved(task, afterMs) is { } found
+
+            // The alert for a failing task tells of its earlier failures too.
+            ? found with { Severity = family.Part == UndonePart.Problem ? Severity.Problem : Severity.WithoutAlert }
+            : null);
     }
+
+    private static Finding? WithSeverity(Finding? found, UndoneFamily family) =>
+        found is null ? null : found with { Severity = FamilyFindings.OfFailure(family) };
+
+    private static long NoticedMsOf(List<TimeAccount> times) =>
+        times.Min(static time => time.Unresolved!.Value.NoticedMs);
+
+    /// <summary>If the example has recovered since it was read, another task takes its place.</summary>
+    /// <param name="describe">Returns the finding about one task, or null if it has no such trouble.</param>
+    private IEnumerable<Finding> Describe(UndoneFamilies families, Func<TaskRecord, UndoneFamily, Finding?> describe) =>
+        from family in families.Take()
+        let example = scope.Find(family.Tasks.Select(FoundTasks.IdOf).Prepend(family.Example.Task))
+            .Select(task => describe(task, family)).FirstOrDefault(static found => found is not null)
+        where example is not null
+        select FamilyFindings.Place(family, FamilyFindings.WithExample(family, example));
+
+    /// <summary>Periodic and one-time tasks share one list, and one item for the rest.</summary>
+    private IEnumerable<Finding> ShareList(IGrouping<Listing, Finding> same)
+    {
+        Finding[] named = [.. same.Where(static one => !one.Rest).OrderBy(static one => one.CausedBy is not null)];
+        Finding[] others = [.. named.Skip(scope.Limits.MaxListed), .. same.Where(static one => one.Rest)];
+        if (same.Key == Listing.None || others.Length == 0)
+            return named;
+
+        var rest = TaskProblems.TasksFailing.About() with
+        {
+            Rest = true,
+            Count = others.Sum(static found => found.Count),
+            Tasks = [.. others.SelectMany(static found => found.Tasks!.Take(found.Rest ? int.MaxValue : 1))],
+            CausedBy = Array.TrueForAll(others, static found => found.CausedBy is not null) ? others[0].CausedBy : null,
+            Severity = others.MinBy(static found => found.Severity.Alert)!.Severity,
+            WithoutAlert = others[0].WithoutAlert,
+        };
+        return named.Select((one, index) => index < scope.Limits.MaxListed ? one : FamilyFindings.Unlist(one))
+            .Append(rest);
+    }
+
+    private bool IsFailing(TaskRecord task) => task.HasFailed || (task.IsWatched && HasOlderFailureWithoutDebt(task));
 
     /// <summary>The unresolved times of a task that no other problem shows, oldest first.</summary>
     private List<TimeAccount> UnresolvedOf(TaskAccount account, long afterMs, bool isFailing)
@@ -175,15 +169,20 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes, bool i
         ];
     }
 
-    private Finding OfUnresolved(TaskAccount account, List<TimeAccount> times, bool isFailing, bool isListed)
+    private Finding? OfUnresolved(TaskRecord task, long afterMs)
     {
-        var run = isListed ? _reports.Of(account.Task, times[0]) : null;
-        return Of(TaskProblems.RunsUnresolved, account, run, times.Count) with
+        var account = scope.Tasks.AccountOf(task);
+        var isFailing = IsFailing(task);
+        if (UnresolvedOf(account, afterMs, isFailing) is not [var oldest, ..] times)
+            return null;
+
+        return Of(TaskProblems.RunsUnresolved, account, _reports.Of(task, oldest), times.Count) with
         {
             Count = times.Count,
-            Since = new Moment(times.Min(static time => time.Unresolved!.Value.NoticedMs)),
+            Since = new Moment(NoticedMsOf(times)),
             CausedBy = isFailing ? TaskProblems.TasksFailing.Name : null,
-            CauseTaskId = account.Task.Id.ToString(),
+            CauseTaskId = task.Id.ToString(),
+            CauseTaskName = task.Definition.Name,
         };
     }
 
@@ -229,35 +228,44 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes, bool i
         });
     }
 
+    private Finding OfFailing(TaskRecord task, long sinceMs)
+    {
+        var account = scope.Tasks.AccountOf(task);
+        return Of(TaskProblems.TasksFailing, account, _reports.OfFailure(account), account.OutstandingCount) with
+        {
+            Count = 1,
+            Since = Moment.OrNull(sinceMs),
+            CausedBy = CauseOfFailure(task),
+            CauseTaskId = task.Id.ToString(),
+            CauseTaskName = task.Definition.Name,
+        };
+    }
+
     /// <summary>
     /// If another problem waits for a run of this task, or its backfill is at such a run, the failure is listed as a
     /// consequence of that problem.
     /// </summary>
-    private Finding OfFailing(TaskRecord task, long sinceMs)
+    private string? CauseOfFailure(TaskRecord task)
     {
-        var account = scope.Tasks.AccountOf(task);
         var id = task.Id.ToString();
-        return Of(TaskProblems.TasksFailing, account, _reports.OfFailure(account), account.OutstandingCount) with
-        {
-            Count = 1,
-            Since = Moment.OrNull(sinceMs != 0 ? sinceMs : account.LastFailureMs),
-            CausedBy = Array.Find(causes, cause => (cause.WaitsFor ?? cause.Backfill?.Run)?.TaskId == id)?.Kind,
-            CauseTaskId = id,
-        };
+        return Array.Find(causes, cause => (cause.WaitsFor ?? cause.Backfill?.Run) is { } blocker
+            && (blocker.TaskId == id || (task.IsInOrder && cause.Covers(task.Definition.Name))))?.Kind;
     }
 
-    private Finding? OfOutstanding(TaskAccount account)
+    private Finding? OfOutstanding(TaskRecord task)
     {
+        var account = scope.Tasks.AccountOf(task);
         if (_reports.OfOutstanding(account) is not { } run)
             return null;
 
-        var (kind, causeTask) = CauseOf(account.Task, run);
+        var (kind, causeTask) = CauseOf(task, run);
         return Of(TaskProblems.RunsOutstanding, account, run, account.OutstandingCount) with
         {
             Count = account.OutstandingCount,
             Since = Moment.OrNull(account.Outstanding.First().DeadlineMs),
             CausedBy = kind,
             CauseTaskId = causeTask?.Id.ToString(),
+            CauseTaskName = causeTask?.Definition.Name,
         };
     }
 
@@ -284,7 +292,4 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes, bool i
         || Backfills.HasYetToDo(task, timeMs, scope.Tasks);
 
     private bool Has(ProblemKind kind) => Array.Exists(causes, cause => cause.Is(kind));
-
-    private IEnumerable<TaskRecord> Find(IEnumerable<TaskId> ids) =>
-        scope.Find(ids).Where(task => task.Definition.IsWithoutAlert == isQuiet);
 }

@@ -4,12 +4,13 @@ using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text.Errors;
+using static XCron.Daemon.Node.Problems.FamilyFindings;
 
 namespace XCron.Daemon.Node.Problems;
 
 /// <summary>
 /// Turns the results of <see cref="UndoneRuns"/> into the problems and notices of status, and adds the actions that a
-/// person can take. Most are about a family: the one-time tasks whose names differ only in ids, such as order/*/cancel.
+/// person can take. Most are about a family: the tasks whose names differ only in ids, such as order/*/cancel.
 /// A finding with Rest sums up the families that did not fit into the list.
 /// </summary>
 internal sealed class FamilyFinder(ProblemScope scope)
@@ -17,40 +18,28 @@ internal sealed class FamilyFinder(ProblemScope scope)
     /// <summary>Leaves out failed tasks, which <see cref="FindFailed"/> returns, and retrying ones.</summary>
     public IEnumerable<Finding> FindUndone() =>
     [
-        .. Find(Undone.OnLateNode).Select(OfWaiting),
-        .. Find(Undone.Paused).Select(OfPaused),
-        .. Find(Undone.Expired).Select(OfExpired),
-        .. Find(Undone.FailedAgain).Select(OfFailedRetry),
+        .. Find(Undone.OnLateNode, OfWaiting),
+        .. Find(Undone.Paused, OfPaused),
+        .. Find(Undone.Expired, OfExpired),
+        .. Find(Undone.FailedAgain, OfFailedRetry),
     ];
 
-    public Finding[] FindFailed() => Array.ConvertAll(Find(Undone.Failed), OfFailed);
-
-    /// <summary>
-    /// An <see cref="UndoneFamily"/> is one of four things: a family, several families that a pattern joins (Match), a
-    /// single periodic task, or the rest, which has no name.
-    /// </summary>
-    public static Finding Of(ProblemKind kind, UndoneFamily family) => kind.About() with
-    {
-        Severity = Severity.Of(isProblem: family.Part == UndonePart.Problem),
-        Name = ResponseValue.OrNull(family.Name ?? ""),
-        Family = family.IsPeriodic || family.IsPattern ? null : family.Name,
-        Match = family.IsPattern ? family.Name : null,
-        FamilyKey = family.Name,
-        Rest = family.Name is null,
-        Count = family.Count,
-        Since = new Moment(family.SinceMs),
-        Error = family.Causes.AreSeveral ? null : ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
-        Causes = family.Causes.Largest,
-        OtherCauses = family.Causes.Others,
-        Tasks = family.Tasks,
-    };
+    public Finding[] FindFailed() =>
+        Find(Undone.Failed, family => OfFailed(family) with { Severity = OfFailure(family) });
 
     /// <summary>Shows a family that has only one affected task as that task, with the actions of its run.</summary>
     private static Finding AsTask(Finding found, TaskTime? run) =>
-        found with { Name = found.Tasks!.First().Name, Family = null, Match = null, Run = run, Actions = run?.Actions };
+        found with
+        {
+            Name = found.Tasks!.First().Name, Family = null, Match = null, Type = null, Run = run,
+            Actions = run?.Actions,
+        };
 
-    private UndoneFamily[] Find(Undone what) =>
-        scope.Runs.FindUndone(new(what) { LateAfter = scope.LateAfter(), Slots = scope.Slots });
+    private Finding[] Find(Undone what, Func<UndoneFamily, Finding> describe)
+    {
+        var query = new UndoneQuery(what) { LateAfter = scope.LateAfter(), Slots = scope.Slots, Limits = scope.Limits };
+        return Array.ConvertAll(scope.Runs.FindUndone(query), family => Place(family, describe(family)));
+    }
 
     /// <summary>The cause is a late node, which has its own alert. A team sees neither.</summary>
     private Finding OfWaiting(UndoneFamily family) => Of(TaskProblems.RunsWaiting, family) with

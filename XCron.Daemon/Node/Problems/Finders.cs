@@ -23,20 +23,27 @@ internal sealed class Finders(ProblemScope scope)
         return scope.Team is null ? all : all.Select(ProblemKinds.ForTeams).OfType<Finding>();
     }
 
-    /// <summary>All else for which a node can begin an alert.</summary>
-    public Finding[] FindOfState() =>
-    [
-        .. scope.Team is null ? ClusterFinder.FindUndeliverable(scope) : [],
-        .. scope.Team is null ? _memory.Find() : [],
-        .. scope.Team is null ? CalendarFinder.Find(scope) : [],
-        .. ClusterFinder.FindOutages(scope),
-        .. _restores.Find(),
-        .. _tasks.Find(),
-        .. FailureFinder.FindUnresolved(scope),
-        .. _families.FindUndone(),
-        .. RetryingFinder.Find(scope),
-        .. _backlogs.Find(),
-    ];
+    /// <summary>All else for which a node can begin an alert. It is complete once the recent runs are seeded.</summary>
+    public Finding[] FindOfState()
+    {
+        Finding[] ofTasks = [.. _tasks.Find()];
+        var failures = new FailureFinder(scope, causes: Array.FindAll(ofTasks, IsProblem));
+        return
+        [
+            .. scope.Team is null ? ClusterFinder.FindUndeliverable(scope) : [],
+            .. scope.Team is null ? _memory.Find() : [],
+            .. scope.Team is null ? CalendarFinder.Find(scope) : [],
+            .. ClusterFinder.FindOutages(scope),
+            .. _restores.Find(),
+            .. ofTasks,
+            .. failures.FindUnresolved(),
+            .. _families.FindUndone(),
+            .. RetryingFinder.Find(scope),
+            .. _backlogs.Find(),
+            .. failures.FindOutstanding(),
+            .. failures.FindFailing(_families.FindFailed()),
+        ];
+    }
 
     /// <summary>The problems and notices of status, while this node's state is up to date.</summary>
     public (Finding[] Problems, Finding[] Notices) FindForStatus(ClusterFigures cluster)
@@ -44,13 +51,7 @@ internal sealed class Finders(ProblemScope scope)
         Finding[] first = [.. FindOfMembers(cluster), .. FindOfState()];
 
         // These are costly, and no node begins an alert for them.
-        var all = Weigh(
-        [
-            .. first,
-            .. FailureFinder.Find(scope, causes: first, _families.FindFailed()),
-            .. _backlogs.FindNotices(first),
-            .. _tasks.FindNotices(),
-        ]);
+        var all = Weigh([.. first, .. _backlogs.FindNotices(first), .. _tasks.FindNotices()]);
         return (Causes.Shorten(all.Where(IsProblem)), Causes.Shorten(all.Where(IsNotice)));
     }
 

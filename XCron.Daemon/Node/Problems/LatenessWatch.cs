@@ -16,6 +16,7 @@ internal sealed class LatenessWatch(ITaskReader tasks, UnsentRuns unsent, Func<T
     private readonly long _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private readonly LongestWait _longestWait = new();
     private readonly OutageCatchUp _catchUp = new(tasks, unsent, lateAfter, time);
+    private readonly ReusedResults<TimeSpan, LateRuns> _lateRuns = new(unsent.Describe, time);
 
     private Ownership _ownership = Ownership.Nobody;
 
@@ -61,9 +62,23 @@ internal sealed class LatenessWatch(ITaskReader tasks, UnsentRuns unsent, Func<T
 
         var atStartMs = time.GetElapsedTime(_atStart.Judged) < StartIsShownFor ? _atStart.LateMs : 0;
         var isLate = atStartMs > 0 || (waitMs > limitMs && !_catchUp.Explains(nowMs - waitMs, nowMs));
-        _verdict = new(isLate ? Math.Max(overdueMs, atStartMs) : 0, IsUnknown: false);
+
+        // An open alert lasts while runs are half as late, so their tasks matter from then on.
+        var runs = waitMs > limitMs / 2 ? _lateRuns.Find(isLate ? lateAfter() : lateAfter() / 2) : null;
+        _verdict = new(isLate ? Math.Max(overdueMs, atStartMs) : 0, IsUnknown: false)
+        {
+            AreAllQuiet = runs is { AreAllQuiet: true } && atStartMs == 0,
+            FullHost = runs?.FullHost,
+        };
     }
 }
 
 /// <param name="LateMs">How overdue the oldest run is, if the node is late. Otherwise 0.</param>
-internal sealed record Lateness(long LateMs, bool IsUnknown);
+internal sealed record Lateness(long LateMs, bool IsUnknown)
+{
+    /// <inheritdoc cref="LateRuns.AreAllQuiet"/>
+    public bool AreAllQuiet { get; init; }
+
+    /// <inheritdoc cref="LateRuns.FullHost"/>
+    public string? FullHost { get; init; }
+}

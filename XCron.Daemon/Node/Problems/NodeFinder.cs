@@ -84,12 +84,20 @@ internal static class NodeFinder
             yield return ProblemOrFading(DiskNearlyFull.About() with { Percent = percent }, free < NearlyFullPercent);
         }
 
+        var late = RunsLate.About() with { Endpoint = ResponseValue.OrNull(said?.FullHost ?? "") };
         var lateMs = said is { LateMs: > 0 } ? said.LateMs : said?.OldestOverdueMs;
         var isOnTime = lateMs <= scope.LateAfter().TotalMilliseconds / OnTimeDivisor;
         if (!isOnTime || said!.MayBeLate)
         {
             var seconds = lateMs is { } ms ? OutageCatchUp.OwnSecondsOf(ms, scope.Tasks, scope.NowMs) : (long?)null;
-            yield return ProblemOrFading(RunsLate.About() with { Seconds = seconds }, said?.LateMs > 0);
+            yield return ProblemOrFading(late with { Seconds = seconds }, said?.LateMs > 0);
+        }
+        else if (said.QuietLateMs > 0)
+        {
+            yield return late with
+            {
+                Seconds = said.QuietLateMs / 1000, Severity = Severity.Notice, WithoutAlert = true,
+            };
         }
 
         var missed = ResponseValue.OrNull(said?.MissedServices ?? "");

@@ -5,6 +5,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Node.Problems;
 
@@ -26,6 +27,8 @@ internal sealed record ProblemScope
 
     public required TimeSpan FailedRetention { get; init; }
 
+    public ProblemLimits Limits { get; init; } = ProblemLimits.Default;
+
     /// <summary>A reload can change it.</summary>
     public required Func<TimeSpan> LateAfter { get; init; }
 
@@ -45,6 +48,10 @@ internal sealed record ProblemScope
     /// <summary>What the open incidents have reported, to any address. It must not be shown to a team.</summary>
     public IEnumerable<Finding> OpenAlerts => (_allTasks ?? Tasks).OpenIncidents
         .Where(static incident => !incident.IsOfTask()).Select(StoredFindings.ToFinding);
+
+    /// <summary>For a search that reads its own tasks.</summary>
+    public UndoneFamilies NewFamilies(ProblemKind kind) =>
+        new(Limits, new AlertedTasks((_allTasks ?? Tasks).OpenIncidents.FindingsOf(kind)));
 
     public ProblemScope For(NamePrefix team)
     {

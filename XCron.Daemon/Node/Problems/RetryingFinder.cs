@@ -15,59 +15,73 @@ internal static class RetryingFinder
 {
     public static IEnumerable<Finding> Find(ProblemScope scope)
     {
-        var query = new UndoneQuery(Undone.Retrying) { LateAfter = scope.LateAfter(), AlsoSuspended = true };
-        var nowMs = scope.NowMs;
-        foreach (var family in scope.Runs.FindUndone(query).GroupBy(static part => part.Name))
+        var query = new UndoneQuery(Undone.Retrying)
         {
-            var problem = Join(UndonePart.Problem);
-            var active = Join(UndonePart.Problem, UndonePart.Notice);
-            var all = Join(UndonePart.Problem, UndonePart.Notice, UndonePart.Suspended);
-            var quiet = Join(UndonePart.Quiet);
+            LateAfter = scope.LateAfter(), AlsoSuspended = true, Limits = scope.Limits,
+        };
+        return from part in scope.Runs.FindUndone(query)
+               group part by (part.Name, part.IsSingle, IsPeriodic: part.Name is not null && part.IsPeriodic) into parts
+               from found in FindOf([.. parts], scope)
+               select parts.All(static part => part.IsUnlisted) ? FamilyFindings.Unlist(found) : found;
+    }
 
-            // The alert counts the runs that are a problem. Status counts all that are retrying.
-            if (problem.Count > 0)
+    private static IEnumerable<Finding> FindOf(UndoneFamily[] parts, ProblemScope scope)
+    {
+        var nowMs = scope.NowMs;
+        var lateAfter = scope.LateAfter();
+        var problem = Join(UndonePart.Problem);
+        var active = Join(UndonePart.Problem, UndonePart.Notice);
+        var all = Join(UndonePart.Problem, UndonePart.Notice, UndonePart.Suspended);
+        var quiet = Join(UndonePart.Quiet);
+
+        // The alert describes the runs that are a problem, and counts all that are retrying, as status does.
+        if (problem.Count > 0)
+        {
+            yield return Of(problem, scope) with
             {
-                var alert = new Severity(Listing.None, AlertNeed.Begin);
-                yield return Of(problem, scope) with { Severity = alert, ActiveCount = 0 };
-            }
-
-            if (all.Count > 0)
-            {
-                var alert = all.IsProblem || KeepsAlertOpen(all) ? AlertNeed.Keep : AlertNeed.None;
-                var severity = new Severity(ListingOf(active), alert)
-                {
-                    IsProblemWhileAlerted = KeepsAlertOpen(active),
-                };
-                yield return Of(active.Count > 0 ? active : all, scope) with
-                {
-                    Severity = severity, ActiveCount = all.Count - all.Paused,
-                };
-            }
-
-            if (ListingOf(quiet) != Listing.None)
-                yield return Of(quiet, scope) with { Severity = Severity.Notice };
-
-            UndoneFamily Join(params UndonePart[] parts) =>
-                UndoneFamily.Join(family.Where(one => parts.Contains(one.Part)));
+                Severity = new(Listing.None, AlertNeed.Begin),
+                Count = active.Count,
+                Causes = active.Causes.Largest,
+                OtherCauses = active.Causes.Others,
+                ProblemCount = problem.Count,
+                ProblemCauses = problem.Causes.Largest,
+                ActiveCount = 0,
+            };
         }
+
+        if (all.Count > 0)
+        {
+            var alert = all.IsProblem || KeepsAlertOpen(all) ? AlertNeed.Keep : AlertNeed.None;
+            var severity = new Severity(ListingOf(active), alert) { IsProblemWhileAlerted = KeepsAlertOpen(active) };
+            yield return Of(active.Count > 0 ? active : all, scope) with
+            {
+                Severity = severity, ActiveCount = all.Count - all.Paused,
+            };
+        }
+
+        if (ListingOf(quiet) != Listing.None)
+            yield return Of(quiet, scope) with { Severity = Severity.Notice, WithoutAlert = true };
+
+        UndoneFamily Join(params UndonePart[] wanted) =>
+            UndoneFamily.Join(parts.Where(one => wanted.Contains(one.Part)));
 
         // Retries that are no problem are worth a notice if xcron holds them back, or if they have taken late_after.
         Listing ListingOf(UndoneFamily runs)
         {
             if (runs.IsProblem)
                 return Listing.Problem;
-            return runs.AreRetriesHeldBack(nowMs) || HasLasted(runs, query.LateAfter) ? Listing.Notice : Listing.None;
+            return runs.AreRetriesHeldBack(nowMs) || HasLasted(runs, lateAfter) ? Listing.Notice : Listing.None;
         }
 
         // Runs that have only just begun to fail do not. A busy service with one bad instance always has some of those.
-        bool KeepsAlertOpen(UndoneFamily runs) => HasLasted(runs, query.LateAfter / 4);
+        bool KeepsAlertOpen(UndoneFamily runs) => HasLasted(runs, lateAfter / 4);
 
         bool HasLasted(UndoneFamily runs, TimeSpan length) => nowMs - runs.SinceMs >= length.TotalMilliseconds;
     }
 
     private static Finding Of(UndoneFamily family, ProblemScope scope)
     {
-        var found = FamilyFinder.Of(TaskProblems.RunsRetrying, family);
+        var found = FamilyFindings.Of(TaskProblems.RunsRetrying, family);
 
         // In the first minute of an outage, the successes from before it still count as evidence. They keep the runs
         // from being a problem, but the notice must not say that the service works.
@@ -77,6 +91,7 @@ internal static class RetryingFinder
         {
             Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
             Endpoint = family.Example.Endpoint,
+            Answer = family.Answer,
             UrlChanged = family.IsExampleAtFormerUrl,
             Sparing = family.AreRetriesHeldBack(scope.NowMs),
             ServiceWorks = works,
@@ -91,7 +106,7 @@ internal static class RetryingFinder
     /// </summary>
     private static NextStep? TryNowOf(UndoneFamily family, ProblemScope scope)
     {
-        if (!family.IsPeriodic || family.Example.Last is not { } last
+        if (!family.IsSingle || family.Example.Last is not { } last
             || scope.Tasks.Find(family.Example.Task) is not { } task || AttemptFailure.MayWorkUntilMs(task, last) != 0)
             return null;
 

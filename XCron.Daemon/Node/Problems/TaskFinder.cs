@@ -1,4 +1,3 @@
-using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
@@ -11,24 +10,19 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Problems;
 
 /// <summary>
-/// Finds what keeps tasks from running, for status and alerts: paused tasks and queues, stopped backfills, broken
-/// chains, and holdups. A holdup is a run that blocks the later runs of tasks in order. It reads only the tasks and
-/// queues that the key may see.
+/// Finds what keeps tasks from running, for status and alerts: paused tasks and queues, broken chains, and what
+/// <see cref="HoldupFinder"/> finds. It reads only the tasks and queues that the key may see.
 /// </summary>
 internal sealed class TaskFinder(ProblemScope scope)
 {
-    /// <summary>How many tasks are read for one kind of finding.</summary>
+    /// <summary>How many tasks are read for a finding that can say "at least".</summary>
     public const int MaxTasks = 1000;
 
-    private const int MaxHoldups = 100;
     private const int MaxHeldBack = 100;
     private const int TasksBetweenClockChecks = 1000;
 
     /// <summary>Paused tasks have no index. They are only a notice, so their search may end early.</summary>
     private static readonly TimeSpan MaxSearch = TimeSpan.FromMilliseconds(50);
-
-    public static IEnumerable<Incident> FailingIncidents(ProblemScope scope) =>
-        scope.Tasks.OpenIncidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing);
 
     /// <summary>
     /// The kind of the problem that keeps a run waiting; null if it is a problem of its own. It follows from the advice
@@ -45,9 +39,7 @@ internal sealed class TaskFinder(ProblemScope scope)
     /// <summary>False if all tasks that the finding names have "alert": false. It is then only a notice.</summary>
     public static bool WantsAlerts(Finding found, ProblemScope scope)
     {
-        var blockerId = (found.WaitsFor ?? found.Backfill?.Run)?.TaskId;
-        var ids = (found.Tasks ?? []).Select(static task => task.TaskId).Prepend(blockerId).OfType<string>()
-            .Select(static id => new TaskId(long.Parse(id, CultureInfo.InvariantCulture))).ToList();
+        var ids = (found.Tasks ?? []).Select(FoundTasks.IdOf).ToList();
         return ids.Count == 0 || found.More || scope.Find(ids).Any(static task => !task.Definition.IsWithoutAlert);
     }
 
@@ -70,22 +62,16 @@ internal sealed class TaskFinder(ProblemScope scope)
     }
 
     /// <summary>What keeps tasks from running. <see cref="FailureFinder"/> has what follows from that.</summary>
-    public IEnumerable<Finding> Find()
-    {
-        Finding[] all =
-        [
-            .. OfTasks(TaskProblems.AheadOfClock, scope.Runs.FindAheadOfClock()),
-            .. FindStoppedBackfills(),
-            .. FindHoldups(),
-            .. FindPausedQueues(),
-            .. OfTasks(
-                TaskProblems.NeedsBroken, scope.Tasks.Order.NewCheck().FindBlocked(),
-                static task => string.Join(", ", task.Definition.Needs)),
-            .. OfTasks(
-                TaskProblems.PredecessorMissing, scope.Tasks.Unlinked.All(), static task => task.Definition.Format),
-        ];
-        return all.Select(found => WantsAlerts(found, scope) ? found : found with { Severity = Severity.Notice });
-    }
+    public IEnumerable<Finding> Find() =>
+    [
+        .. OfTasks(TaskProblems.AheadOfClock, scope.Runs.FindAheadOfClock()),
+        .. new HoldupFinder(scope).Find(),
+        .. FindPausedQueues(),
+        .. OfTasks(
+            TaskProblems.NeedsBroken, scope.Tasks.Order.NewCheck().FindBlocked(),
+            static task => string.Join(", ", task.Definition.Needs)),
+        .. OfTasks(TaskProblems.PredecessorMissing, scope.Tasks.Unlinked.All(), static task => task.Definition.Format),
+    ];
 
     public IEnumerable<Finding> FindNotices() =>
         from found in FindPaused().Concat(FindDropped()).Concat(TaskProblems.TasksHeldBack.About(FindHeldBack(scope)))
@@ -98,52 +84,6 @@ internal sealed class TaskFinder(ProblemScope scope)
             : []
         where queue.Limits.IsPaused
         select TaskProblems.QueuePaused.About(queue.Name) with { Count = queue.Waiting };
-
-    /// <summary>
-    /// Returns one finding for each run that blocks tasks in order. If Tuesday's run waits because Monday's run has
-    /// failed, that is a problem. If a monthly report waits for the last nightly job to end, that is only a notice.
-    /// </summary>
-    private IEnumerable<Finding> FindHoldups()
-    {
-        var failing = FailingIncidents(scope).Select(static incident => new TaskId((long)incident.Subject)).ToHashSet();
-
-        // All steps of a chain count the same waiting times, so only the first step is listed.
-        // A task whose backfill waits for a need is behind too, although its own times may be settled.
-        var behind = scope.Find(scope.Tasks.Debts.FindBehind(scope.NowMs).Select(static entry => entry.Task)
-            .Concat(scope.Tasks.Backfilling.Until(long.MaxValue, MaxTasks)));
-        var heads = behind.Take(MaxTasks).Select(FirstStepInOrder).DistinctBy(static task => task.Id);
-
-        // The root of a backlog is the run that blocks it. Tasks with the same root get one finding. The most urgent
-        // task is sorted first, so it decides whether that finding is a problem. Waiting counts the due times that wait
-        // behind the root. It can be 0, as when Monday has failed and Tuesday is not due yet.
-        var holdups =
-            from task in heads
-            let backlog = Backlog.Of(task, scope.Tasks, scope.NowMs)
-            where backlog is not null
-            let isProblem = backlog.NeedsPerson || IsLate(task) || IsInTrouble(backlog.Root.Task!)
-            orderby backlog.NeedsPerson descending, isProblem descending, backlog.Root.ScheduledMs
-            group (Task: FoundOf(task), Root: scope.Reports.Of(backlog, task), IsProblem: isProblem)
-                by (backlog.Root.Name, backlog.Root.Task?.Id, backlog.Time?.ScheduledMs) into sameBlocker
-            let waiters = sameBlocker.Where(static one => one.Root.Waiting > 0).Select(static one => one.Task).ToArray()
-            select TaskProblems.TimesWaiting.About() with
-            {
-                Severity = Severity.Of(sameBlocker.First().IsProblem),
-                CausedBy = CauseOf(sameBlocker.First().Root),
-                WaitsFor = sameBlocker.First().Root with { Waiting = sameBlocker.Sum(static one => one.Root.Waiting) },
-                Tasks = waiters,
-                Count = waiters.Length,
-            };
-        return holdups.Take(MaxHoldups);
-
-        TaskRecord FirstStepInOrder(TaskRecord task) =>
-            scope.Tasks.Order.WithPredecessors(task).TakeWhile(step => step.IsInOrder && scope.Shows(step.Id))
-                .LastOrDefault(task);
-
-        bool IsLate(TaskRecord task) => scope.Tasks.AccountOf(task).OutstandingCount > 0;
-
-        bool IsInTrouble(TaskRecord root) =>
-            scope.Shows(root.Id) && (IsLate(root) || root.HasFailed || failing.Contains(root.Id));
-    }
 
     /// <summary>The periodic tasks that are paused on purpose, and that done_within does not watch.</summary>
     private Finding[] FindPaused()
@@ -209,25 +149,15 @@ internal sealed class TaskFinder(ProblemScope scope)
         ];
     }
 
-    private Finding[] FindStoppedBackfills() =>
-    [
-        .. (from task in scope.Find(scope.Tasks.Backfilling.Until(long.MaxValue, int.MaxValue))
-            where task.Backfill?.Active is not null
-            let backfill = scope.Reports.ProgressOf(task)
-            where backfill.StoppedBy is not null
-            select TaskProblems.BackfillStopped.About() with
-            {
-                Tasks = [FoundOf(task)],
-                Count = backfill.Total - backfill.Done,
-                Backfill = backfill,
-            }).Take(MaxHoldups),
-    ];
-
     private Finding[] OfTasks(ProblemKind kind, TaskId[] ids, Func<TaskRecord, string>? detail = null)
     {
         FoundTask[] tasks =
             [.. scope.Find(ids.Order()).Take(MaxTasks).Select(task => FoundOf(task, detail?.Invoke(task)))];
-        return kind.About(tasks, hasMore: tasks.Length == MaxTasks);
+        return Array.ConvertAll(
+            kind.About(tasks, hasMore: tasks.Length == MaxTasks),
+            found => WantsAlerts(found, scope)
+                ? found
+                : found with { Severity = Severity.Notice, WithoutAlert = true });
     }
 
     private static FoundTask FoundOf(TaskRecord task, string? detail = null) =>

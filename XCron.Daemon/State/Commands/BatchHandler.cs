@@ -25,12 +25,23 @@ internal static class BatchHandler
 
     private static StepResult ApplyAlone(StateTables tables, TaskCommand step, LogIndex index)
     {
+        if (step.KindCase is Kind.Retry or Kind.Run or Kind.Dismiss && tables.Version.Has(Rule.RepairsInBatches))
+            return Repair(tables, step);
         if (step.KindCase is not (Kind.Delete or Kind.Pause or Kind.Resume))
             return StepResult.Of(ResultCode.Invalid);
         return Rebase(tables, step) is { } rebased
             ? ApplyStep(tables, rebased, index, isChecked: false)
             : StepResult.Of(ResultCode.Changed);
     }
+
+    private static StepResult Repair(StateTables tables, TaskCommand step) => StepResult.OfRepair(
+        step,
+        step.KindCase switch
+        {
+            Kind.Retry => RetryRunHandler.Apply(tables, step.Retry),
+            Kind.Run => RunTaskHandler.Apply(tables, step.Run),
+            _ => DismissHandler.Apply(tables, step.Dismiss),
+        });
 
     private static ApplyResult ApplyAtomically(StateTables tables, Batch batch, LogIndex index)
     {

@@ -1,4 +1,6 @@
 using XCron.Daemon.State.Encodings;
+using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 
@@ -100,9 +102,18 @@ internal static class StepResults
 /// <summary>The result of creating one task, or of one step of a batch.</summary>
 /// <param name="Code">A <see cref="ResultCode"/>.</param>
 /// <param name="Id">The id of the new task, or of an existing task with the same name.</param>
-/// <param name="Existing">Whether the same task already existed under this name.</param>
+/// <param name="Existing">Whether the same task already existed under this name, or the repair was made before.</param>
 internal readonly record struct StepResult(int Code, TaskId Id, bool Existing)
 {
     /// <summary>A result that has only a code, and names no task.</summary>
     public static StepResult Of(int code) => new(code, Id: default, Existing: false);
+
+    /// <summary>For a retry, a run by hand or a dismissal.</summary>
+    public static StepResult OfRepair(TaskCommand repair, ApplyResult result)
+    {
+        var wasMade = result.Code == ResultCode.Ok && (repair.Dismiss is null
+            ? ChangeResult.Decode(result.Data.Span).Existing
+            : DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed == 0);
+        return new((int)result.Code, Id: default, wasMade);
+    }
 }

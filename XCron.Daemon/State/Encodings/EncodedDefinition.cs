@@ -196,18 +196,18 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     public ReadOnlySpan<byte> Utf8Url => BytesAt(DefinitionTag.Url);
 
     /// <summary>
-    /// Writes the <see cref="Family"/> of a one-time task into the buffer. It comes from the task's name, or from its
-    /// URL if it has no name.
+    /// Writes the <see cref="Family"/> of a task into the buffer. It comes from the task's name, or from its URL if it
+    /// has no name.
     /// </summary>
     public ReadOnlySpan<byte> WriteFamily(Span<byte> buffer) =>
         Utf8Name is [_, ..] name ? Family.Of(name, [], buffer) : Family.Of([], Utf8Url, buffer);
 
-    public bool IsInFamily(ReadOnlySpan<byte> family) =>
-        Type == TaskType.OneShot && WriteFamily(stackalloc byte[Family.MaxBytes]).SequenceEqual(family);
+    public bool IsInFamily(ReadOnlySpan<byte> family, TaskType type = TaskType.OneShot) =>
+        Type == type && WriteFamily(stackalloc byte[Family.MaxBytes]).SequenceEqual(family);
 
-    /// <summary>Whether it is a one-time task that matches a <see cref="NamePattern"/>.</summary>
-    public bool HasPattern(ReadOnlySpan<byte> pattern) =>
-        Type == TaskType.OneShot && NamePattern.Matches(pattern, Utf8Name is [_, ..] name ? name : Utf8Url);
+    /// <summary>Whether it is a task of this type that matches a <see cref="NamePattern"/>.</summary>
+    public bool HasPattern(ReadOnlySpan<byte> pattern, TaskType type = TaskType.OneShot) =>
+        Type == type && NamePattern.Matches(pattern, Utf8Name is [_, ..] name ? name : Utf8Url);
 
     public static implicit operator EncodedDefinition(ReadOnlySpan<byte> bytes) => new(bytes);
 

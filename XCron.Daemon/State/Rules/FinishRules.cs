@@ -2,6 +2,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -14,6 +15,9 @@ internal static class FinishRules
 {
     /// <summary>The HTTP status of an attempt that got no response.</summary>
     private const int NoResponse = 0;
+
+    /// <summary>With it, the success still fits into the bytes that <see cref="TaskGrowth"/> reserves.</summary>
+    private const int MaxOneTimeAnswerBytes = 128;
 
     public static void RequireKnown(AttemptOutcome outcome)
     {
@@ -95,9 +99,7 @@ internal static class FinishRules
         HttpStatus = attempt.HttpStatus,
         Error = RunEnding.Cut(attempt.Error, RunEnding.MaxErrorCharacters),
         Address = attempt.Address,
-        Answer = KeepsAnswer(record, attempt, version)
-            ? RunEnding.Cut(attempt.Answer, RunEnding.MaxAnswerCharacters)
-            : "",
+        Answer = AnswerOf(record, attempt, version),
         StartMs = attempt.StartMs,
         EndMs = attempt.EndMs,
         NodeId = session.Node.Value,
@@ -139,11 +141,13 @@ internal static class FinishRules
         return record.WithRun(accepted with { RetryAtMs = isRetried && !isLeftToExpire ? attempt.RetryAtMs : 0 });
     }
 
-    /// <summary>There are millions of one-time tasks, so their successes do not store the response body.</summary>
-    private static bool KeepsAnswer(TaskRecord record, FinishAttempt attempt, ClusterVersion version)
+    /// <summary>There are millions of one-time tasks, so their successes store little of the response body.</summary>
+    private static string AnswerOf(TaskRecord record, FinishAttempt attempt, ClusterVersion version)
     {
         var isSuccessWithBody = attempt is { Outcome: AttemptOutcome.Succeeded, Answer: not "" };
-        return !isSuccessWithBody || !version.Has(Rule.RunDetails) || record.Definition.Type == TaskType.Periodic;
+        if (!isSuccessWithBody || !version.Has(Rule.RunDetails) || record.Definition.Type == TaskType.Periodic)
+            return RunEnding.Cut(attempt.Answer, RunEnding.MaxAnswerCharacters);
+        return version.Has(Rule.OneTimeAnswers) ? Utf8Text.Cut(attempt.Answer, MaxOneTimeAnswerBytes) : "";
     }
 
     /// <summary>

@@ -7,9 +7,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Estimates the bytes that a task will need later, for its timer, its history and its ledger. The state reserves them
-/// from the beginning, and the API counts them before it accepts a task. Otherwise, xcron would accept more tasks than
-/// fit into memory after they have run. All constants and results are in bytes.
+/// Estimates the bytes that a task will need later, for its timer, a retry, its history and its ledger. The state
+/// reserves them from the beginning, and the API counts them before it accepts a task. Otherwise, xcron would accept
+/// more tasks than fit into memory after they have run. All constants and results are in bytes.
 /// </summary>
 internal static class TaskGrowth
 {
@@ -19,8 +19,17 @@ internal static class TaskGrowth
     /// <summary>An entry in the index of pauses that end.</summary>
     public const int PauseEnd = 64;
 
-    /// <summary>The first row in a history.</summary>
+    /// <summary>The first row in the history of a periodic task.</summary>
     private const int FirstRun = 128;
+
+    /// <summary>
+    /// A run that waits for a retry, with its last attempt and the one that its work follows from. In an outage, all
+    /// tasks can have one at once. A one-time task's result later takes its place.
+    /// </summary>
+    private const int RetryingRun = 320;
+
+    /// <summary>The same for a periodic task, whose record is larger, and so are its outdated copies.</summary>
+    private const int PeriodicRetryingRun = 384;
 
     /// <summary>Each further row in a history.</summary>
     private const int EarlierRun = 37;
@@ -59,8 +68,11 @@ internal static class TaskGrowth
     public static long Of(TaskRecord record)
     {
         long bytes = Timer;
-        if (record.LastRun is null)
+        var isPeriodic = record.Definition.Type == TaskType.Periodic;
+        if (isPeriodic && record.LastRun is null)
             bytes += FirstRun;
+        if ((isPeriodic || record.LastRun is null) && record.Runs.FindFailing() is null)
+            bytes += isPeriodic ? PeriodicRetryingRun : RetryingRun;
         if (record.Plan is not null)
             bytes += TableEntry;
 
@@ -92,7 +104,7 @@ internal static class TaskGrowth
 
     /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
     public static long OfNew(EncodedDefinition definition) =>
-        Timer + FirstRun + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
+        OfFirstRun(definition) + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
 
     /// <summary>
     /// Roughly all the memory that a new task with this definition will count for, or 0 for an empty definition.
@@ -105,7 +117,7 @@ internal static class TaskGrowth
         var isFollower = definition.Type == TaskType.Periodic && definition.After is not null;
         var laterBytes = OfPeriodic(
             definition, isFollower, earlierRuns: 0, earlierBytes: 0, watchInForce: isFollower ? inherited : null);
-        return NewRecord + definition.Bytes.Length + Timer + FirstRun + laterBytes;
+        return NewRecord + definition.Bytes.Length + OfFirstRun(definition) + laterBytes;
     }
 
     /// <summary>After an update, each run that has begun keeps the old body beside the new one.</summary>
@@ -130,6 +142,9 @@ internal static class TaskGrowth
 
         return bytes;
     }
+
+    private static int OfFirstRun(EncodedDefinition definition) =>
+        Timer + (definition.Type == TaskType.Periodic ? FirstRun + PeriodicRetryingRun : RetryingRun);
 
     private static int BytesOfTexts(LongJob job) => Encoding.UTF8.GetByteCount(job.Message)
         + Encoding.UTF8.GetByteCount(job.Worker) + Encoding.UTF8.GetByteCount(job.Log);

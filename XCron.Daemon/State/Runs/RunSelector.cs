@@ -12,10 +12,10 @@ internal record RunSelector
 {
     public TaskType? Type { get; init; }
 
-    /// <summary>Selects the one-time tasks of one group, as <see cref="Contract.Family"/> forms it.</summary>
+    /// <summary>Selects the tasks of one group, as <see cref="Contract.Family"/> forms it.</summary>
     public string? Family { get; init; }
 
-    /// <summary>Selects the one-time tasks that fit a <see cref="NamePattern"/>.</summary>
+    /// <summary>Selects the tasks that fit a <see cref="NamePattern"/>.</summary>
     public string? Match { get; init; }
 
     public string? Queue { get; init; }
@@ -38,17 +38,20 @@ internal record RunSelector
 
     public long EndedSinceMs { get; init; }
 
+    /// <summary>A family or a pattern selects periodic tasks only if the type asks for them.</summary>
+    public TaskType? SelectedType => (Family ?? Match) is null ? Type : Type ?? TaskType.OneShot;
+
     /// <summary>No run that matches has ended earlier.</summary>
     public long BeginMs => Math.Max(SinceMs, EndedSinceMs);
 
     public bool MatchesTask(TaskType type, string name, string url, string queue, string? title) =>
-        (Type is null || Type == type)
+        (SelectedType is null || SelectedType == type)
         && (Queue is null || Queue == queue)
         && name.StartsWith(NamePrefix, StringComparison.Ordinal)
         && HasUrlPrefix(url)
         && (HasPart(name.Length > 0 ? name : url) || HasPart(title))
-        && (Match is null || (type == TaskType.OneShot && NamePattern.Matches(Match, name, url)))
-        && (Family is null || (type == TaskType.OneShot && Contract.Family.Of(name, url) == Family));
+        && (Match is null || NamePattern.Matches(Match, name, url))
+        && (Family is null || Contract.Family.Of(name, url) == Family);
 
     /// <summary>Whether the text has the words between the stars of <see cref="Part"/>, in their order.</summary>
     public bool HasPart(ReadOnlySpan<char> text)

@@ -20,19 +20,28 @@ internal sealed class TaskKinds(LocationIndex locations, FramePages pages)
     /// <summary>The kind of the tasks that are like no other.</summary>
     private const byte Unique = 1;
 
-    private const int FirstKind = 2;
+    /// <summary>The kind of the tasks that were read while no number was free.</summary>
+    private const byte Unnumbered = 2;
+
+    private const int FirstKind = 3;
     private const int MaxFrameBytes = 4096;
     private const int MaxGroups = 2048;
 
-    // When the numbers run out, the tasks of further kinds are unique.
     private readonly Dictionary<(string Family, TaskPhase Phase, bool IsOnSecond), byte> _numbers = [];
+
+    private readonly Stack<byte> _freed = [];
 
     // For each kind, whether its tasks are due at whole seconds. The index has only the second.
     private readonly bool[] _isOnSecond = new bool[byte.MaxValue + 1];
 
+    private bool IsFull => FirstKind + _numbers.Count > byte.MaxValue;
+
     /// <summary>Adds each task that passes the filter to a group, or else to the others.</summary>
     public void Group(in ScanFilter filter, AlikeTasks found)
     {
+        if (IsFull)
+            FreeRareKinds();
+
         var keys = new Dictionary<(byte Kind, long Step), int>();
         var groups = new List<AlikeGroup>();
         var lastKind = Unique;
@@ -48,7 +57,7 @@ internal sealed class TaskKinds(LocationIndex locations, FramePages pages)
 
                 // The neighbor of a task is usually in the same group.
                 var dueMs = entry.DueSecond * 1000L;
-                var isAlike = entry.Kind != Unique && (dueMs > found.SoonMs || entry.Traits == TaskTraits.Paused);
+                var isAlike = entry.Kind >= FirstKind && (dueMs > found.SoonMs || entry.Traits == TaskTraits.Paused);
                 if (isAlike && (entry.Kind != lastKind || !groups[lastGroup].Covers(dueMs)))
                 {
                     lastGroup = FindGroup(entry.Kind, dueMs);
@@ -84,6 +93,39 @@ internal sealed class TaskKinds(LocationIndex locations, FramePages pages)
         }
     }
 
+    /// <summary>
+    /// Frees the numbers of the kinds that have one task or none, such as that of user/alice/remind. The tasks that
+    /// have found no number are then read again.
+    /// </summary>
+    private void FreeRareKinds()
+    {
+        Span<int> counts = stackalloc int[byte.MaxValue + 1];
+        foreach (var block in locations.Blocks)
+        {
+            foreach (ref var entry in block.AsSpan())
+                counts[entry.Kind]++;
+        }
+
+        foreach (var (kind, number) in _numbers)
+        {
+            if (counts[number] <= 1 && _numbers.Remove(kind))
+                _freed.Push(number);
+        }
+
+        if (IsFull)
+            return;
+        foreach (var block in locations.Blocks)
+        {
+            foreach (ref var entry in block.AsSpan())
+            {
+                if (entry.Kind == Unnumbered)
+                    entry.Kind = NotRead;
+                else if (entry.Kind >= FirstKind && counts[entry.Kind] <= 1)
+                    entry.Kind = Unique;
+            }
+        }
+    }
+
     private byte Read(uint location)
     {
         Span<byte> frame = stackalloc byte[MaxFrameBytes];
@@ -97,9 +139,10 @@ internal sealed class TaskKinds(LocationIndex locations, FramePages pages)
         var kind = (family, task.Phase, IsOnSecond: task.NextDueMs % 1000 == 0);
         if (_numbers.TryGetValue(kind, out var number))
             return number;
-        if (FirstKind + _numbers.Count > byte.MaxValue)
-            return Unique;
-        number = (byte)(FirstKind + _numbers.Count);
+        if (IsFull)
+            return Unnumbered;
+        if (!_freed.TryPop(out number))
+            number = (byte)(FirstKind + _numbers.Count);
         _isOnSecond[number] = kind.IsOnSecond;
         return _numbers[kind] = number;
     }

@@ -48,7 +48,9 @@ internal sealed class AlertTables
         lock (_lock)
         {
             var open = Incidents.FindOpen(key);
-            if (open is null && !report.Over)
+            if (open is not null && report.Replaces)
+                Incidents.End(open, report.NowMs, isNews: false);
+            if ((open is null || report.Replaces) && !report.Over)
                 Incidents.Begin(key, report.Host, report.NowMs, report.Detail, report.Finding);
             else if (open is not null && report.Over)
                 Incidents.End(new Incident(open) { Detail = report.Detail }, report.NowMs, isNews: !report.IsQuiet);

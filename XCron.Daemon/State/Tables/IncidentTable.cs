@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -20,6 +22,9 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
 
     // Invariant: exactly those incidents of _byBeginning for which IsOfFinishedTask holds.
     private readonly SortedDictionary<long, Incident> _finished = [];
+
+    // Invariant: how many incidents of tasks each family has. It has no entry with 0.
+    private readonly Dictionary<(IncidentKind Kind, string Family), int> _familyCounts = [];
 
     public event Action<Incident>? Removed;
 
@@ -50,6 +55,10 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
 
     /// <summary>Whether there is an open or an ended incident.</summary>
     public bool Contains(IncidentKey key) => _byKey.ContainsKey(key);
+
+    /// <summary>How many incidents of this kind are about tasks in the family of this name.</summary>
+    public int CountOfFamily(IncidentKind kind, string name) =>
+        _familyCounts.GetValueOrDefault((kind, Family.Of(name, url: "")));
 
     public Incident? FindOpen(IncidentKey key) => _byKey.GetValueOrDefault(key) is { Closed: 0 } open ? open : null;
 
@@ -104,7 +113,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     {
         var before = _byKey.GetValueOrDefault(changed.Key());
         if (before is null && changed.IsOfTask())
-            TaskCount++;
+            CountTask(changed, 1);
         if ((before?.Final, before?.Closed) != (changed.Final, changed.Closed))
             Revision++;
         _byBeginning[changed.Opened] = changed;
@@ -152,13 +161,23 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
         _byKey.Remove(incident.Key());
         _finished.Remove(incident.Opened);
         if (incident.IsOfTask())
-            TaskCount--;
+            CountTask(incident, -1);
         Revision++;
         Removed?.Invoke(incident);
     }
 
     private static bool IsOfFinishedTask(Incident incident) =>
         incident.IsOfTask() && (incident.Closed != 0 || incident.Final);
+
+    private void CountTask(Incident incident, int change)
+    {
+        TaskCount += change;
+        var key = (incident.Kind, Family.Of(incident.Name, url: ""));
+        ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(_familyCounts, key, out _);
+        count += change;
+        if (count == 0)
+            _familyCounts.Remove(key);
+    }
 
     private bool IsEndDelivered(Incident incident) => incident.Closed != 0 && incident.LastNews() <= deliveries.ToAll;
 }

@@ -431,7 +431,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (after.Ledger is null)
             Changes.NoteEndedDebts(before!.Ledger!.CountDebts());
         Debts.TaskChanged(before, after);
-        Alerts.OfTasks.DebtsChanged(before, after);
+        Alerts.OfTasks.DebtsChanged(before, after, Version);
     }
 
     /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>

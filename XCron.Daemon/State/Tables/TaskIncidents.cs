@@ -80,7 +80,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
 
     /// <summary>Begins, updates or ends the incident about the outstanding times of a task.</summary>
     /// <param name="before">The task as it was, or null if it is new.</param>
-    public void DebtsChanged(TaskRecord? before, TaskRecord after)
+    public void DebtsChanged(TaskRecord? before, TaskRecord after, ClusterVersion version)
     {
         var had = AlertedDebtsOf(before);
         var has = AlertedDebtsOf(after);
@@ -99,7 +99,9 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
 
         lock (changes)
         {
-            var incident = (open ?? _room.Begin(DebtKey(after.Id), after, nowMs, wasFailing: had.Count > 0)).Clone();
+            var stored = open ?? _room.Begin(DebtKey(after.Id), after, nowMs, wasFailing: had.Count > 0, version);
+            if (stored?.Clone() is not { } incident)
+                return;
             if (incident.IsOfTask())
             {
                 incident.HasNews |= open is not null && hasGrown;
@@ -157,8 +159,9 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
         {
             // An open incident keeps its number, so a task that keeps failing causes only one message.
             var open = table.FindOpen(FailureKey(task.Id));
-            var incident =
-                Describe(open ?? _room.Begin(FailureKey(task.Id), task, run.EndMs, wasFailing), run, version);
+            if ((open ?? _room.Begin(FailureKey(task.Id), task, run.EndMs, wasFailing, version)) is not { } stored)
+                return;
+            var incident = Describe(stored, run, version);
             incident.Count++;
             incident.Final = incident.IsOfTask() && task.IsFinished;
 

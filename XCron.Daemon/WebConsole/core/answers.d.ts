@@ -147,13 +147,13 @@ interface FindingTasks {
 
 interface Finding {
   kind: string; message?: string; parts?: MessageParts; next?: NextStep; actions?: NextStep[]; caused_by?: string;
-  name?: string; family?: string; match?: string; rest?: boolean; error?: string; error_text?: string;
-  causes?: FindingCauses[]; other_causes?: number; sparing?: boolean; service_works?: boolean; catching_up?: boolean;
-  url_changed?: boolean; paused_with_others?: boolean; pause_time?: string; running_out?: boolean; at_risk?: number;
-  stalled?: boolean; queue?: string; peer?: string; endpoint?: string; detail?: string; percent?: number;
-  shares?: FindingShares[]; seconds?: number; stops_tasks?: boolean; page?: string; since?: string; until?: string;
-  expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime;
-  backfill?: Backfill;
+  name?: string; family?: string; match?: string; type?: number; rest?: boolean; error?: string; error_text?: string;
+  causes?: FindingCauses[]; other_causes?: number; answer?: string; without_alert?: boolean; sparing?: boolean;
+  service_works?: boolean; catching_up?: boolean; url_changed?: boolean; paused_with_others?: boolean;
+  pause_time?: string; running_out?: boolean; at_risk?: number; stalled?: boolean; queue?: string; peer?: string;
+  endpoint?: string; detail?: string; percent?: number; shares?: FindingShares[]; seconds?: number;
+  stops_tasks?: boolean; page?: string; since?: string; until?: string; expired?: boolean; count?: number;
+  more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {

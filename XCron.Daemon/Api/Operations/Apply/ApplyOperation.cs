@@ -98,12 +98,12 @@ internal sealed class ApplyOperation(
         plan.AddQueues(request);
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
         using var memory = new MemoryReservation(budget);
-        var growthBytes = tasks.AddSteps();
+        var (growthBytes, isRepair) = tasks.AddSteps();
 
         // A file or a template that came out empty is far more likely than the wish to delete a whole set.
         if (request.Tasks.Count == 0 && tasks.Deletes)
             return new ApiError(ApiCode.Conflict, ApplyRefusals.PrunesAll(request.Set));
-        var noMemory = memory.AddAll(growthBytes);
+        var noMemory = memory.AddAll(growthBytes, isRepair);
         var forecast = new CalendarForecast(state, settings) { IsDeclared = name => plan.Lists(ApplyItem.Task, name) };
         plan.ReportCalendarUpdates(forecast, tasks.Rescheduled);
         var response = plan.Report.ToResponse(request.IsDryRun);

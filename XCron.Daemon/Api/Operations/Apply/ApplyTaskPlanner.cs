@@ -71,8 +71,8 @@ internal sealed class ApplyTaskPlanner
     /// <summary>Whether a step deletes a task.</summary>
     public bool Deletes => _tasks.Values.Any(static planned => IsDelete(planned.Task));
 
-    /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
-    public long AddSteps()
+    /// <summary>Adds the steps. Returns about how much more memory they need, and whether for repairs.</summary>
+    public (long Bytes, bool IsRepair) AddSteps()
     {
         // All items are read first, which finds all renames. A task can come before the renamed task that it follows.
         var items = _plan.ItemsOf(ApplyItem.Task, _request.Tasks).ConvertAll(task => Read(task.Item, task.Json));
@@ -83,12 +83,13 @@ internal sealed class ApplyTaskPlanner
             PlanPrune();
         PlanDependents();
         var mayBeRenamed = WarnOfHiddenRename();
-        var taskBytes = AddStepsToBatch(advisesBackfills: !mayBeRenamed);
+        var (taskBytes, isRepair) = AddStepsToBatch(advisesBackfills: !mayBeRenamed);
 
         // A task with an error of its own is not in the batch, so the check would report it as missing.
         if (_plan.Report.Error is null)
             CheckOrder();
-        return taskBytes + _plan.Batch.Steps.Sum(BytesOfNewCalendar);
+        var calendarBytes = _plan.Batch.Steps.Sum(BytesOfNewCalendar);
+        return (taskBytes + calendarBytes, isRepair && calendarBytes == 0);
     }
 
     /// <summary>Logs the warnings that tasks have got. Call this after the batch was applied.</summary>
@@ -125,9 +126,10 @@ internal sealed class ApplyTaskPlanner
             : 0;
 
     /// <summary>
-    /// Moves the planned steps into the batch, and reports each change. Returns the growth of task memory.
+    /// Moves the planned steps into the batch, and reports each change. Returns the growth of task memory, and
+    /// whether only tasks in trouble grow.
     /// </summary>
-    private long AddStepsToBatch(bool advisesBackfills)
+    private (long Bytes, bool IsRepair) AddStepsToBatch(bool advisesBackfills)
     {
         var effects = new ChangeEffects(_plan.State, _plan.Calendars, FindChanged)
         {
@@ -153,7 +155,7 @@ internal sealed class ApplyTaskPlanner
         foreach (var (item, task) in _tasks.Values.Where(static planned => planned.Task.Steps.Count == 0))
             _plan.Report.Warn(item, effects.OfDroppedPeriods(task));
 
-        return bytes;
+        return (bytes, growth.IsRepair);
     }
 
     private PlannedTask? FindChanged(string name) =>

@@ -52,7 +52,8 @@ internal sealed class ListAlertsOperation(
 
             // Failing tasks are sorted last before the list is cut. So a flood of failed orders cannot hide a
             // settlement that is not done, or a node that is gone.
-            Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MaxIncidents)
+            Incidents = open.OrderBy(one => (families.ContainsKey(one), one.Kind == IncidentKind.TaskFailing))
+                .Take(MaxIncidents)
                 .OrderByDescending(static incident => incident.Opened)
                 .Select(one =>
                     IncidentOf(one, current, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),

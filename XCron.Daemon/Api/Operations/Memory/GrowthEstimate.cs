@@ -19,6 +19,13 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     private readonly Dictionary<string, WatchTerms> _defined = [];
     private readonly Dictionary<TaskId, WatchTerms> _inherited = [];
 
+    /// <summary>Whether no change so far has made a task grow that is new or healthy.</summary>
+    public bool IsRepair { get; private set; } = true;
+
+    /// <summary>Whether a change of this task may mend its failure, as a new URL does. Null is a new task.</summary>
+    public static bool IsInTrouble(TaskRecord? task) =>
+        task is not null && (task.HasFailed || task.Runs.FindFailing() is not null);
+
     /// <summary>For a call with one change.</summary>
     public static long OfOnly(ITaskLookup tasks, TaskRecord? before, EncodedDefinition definition) =>
         before is null && definition.Type == TaskType.OneShot
@@ -34,6 +41,7 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
         var newWatch = WatchFor(definition);
         var bytes = TaskGrowth.WithTask(definition, newWatch) - TaskGrowth.WithTask(before?.DefinitionBytes, oldWatch)
             + TaskGrowth.OfKeptBodies(before, definition);
+        IsRepair &= bytes <= 0 || IsInTrouble(before);
         if (newWatch.WithinMs == 0 && oldWatch.WithinMs == 0)
             return bytes;
 

@@ -19,6 +19,12 @@ internal sealed class MemoryBudget
     /// <summary>How many bytes of a worker's message there is memory for now.</summary>
     public required Func<int> MaxMessageBytes { get; init; }
 
+    /// <summary>
+    /// How far a repair may exceed the limit. Tasks get less than half of the memory, so the node can afford it. A
+    /// person must be able to end the outage that has filled the memory.
+    /// </summary>
+    public long SpareBytesForRepairs => MaxTaskBytes() / 4;
+
     public long ReservedBytes => Volatile.Read(ref _reservedBytes);
 
     /// <summary>Adds to the reserved bytes. A negative number releases memory. Returns the new sum.</summary>

@@ -40,7 +40,9 @@ internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
     /// For changes that are made together, and must all fit. Add only asks whether any memory is free before the new
     /// bytes, so here the check counts them as used already.
     /// </summary>
-    public ApiError? AddAll(long bytes) => Add(bytes, assumedBytes: bytes);
+    /// <param name="isRepair">Whether all changes that need memory are of tasks in trouble.</param>
+    public ApiError? AddAll(long bytes, bool isRepair = false) =>
+        Add(bytes, assumedBytes: isRepair ? bytes - budget.SpareBytesForRepairs : bytes);
 
     /// <summary>The error if no memory is free, or null. For a task whose size is known only afterwards.</summary>
     public ApiError? RefuseIfFull() => budget.RefuseGrowth(budget.ReservedBytes);

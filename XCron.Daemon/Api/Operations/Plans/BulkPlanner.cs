@@ -7,7 +7,6 @@ using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Plans;
 
@@ -23,12 +22,12 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
 {
     // A task has room for only a few open runs. Its other times wait, and the loop polls for room. The loop gives up
     // when no time has got room for 10 s.
-    private const int MaxWaiting = 100_000;
     private const int MaxIdlePolls = 100;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly int MaxWaiting = Math.Max(100_000, Plan.MaxItems);
 
-    private readonly BulkWriter _writer = new(state.Replica, intent.Action.IsForTasks());
+    private readonly BulkWriter _writer = new(state.Replica, state.Tasks.Version, intent.Action.IsForTasks());
     private readonly List<(BulkItem Item, RepairVerdict Why)> _waiting = [];
 
     // Whether the first pass is over, so that every item that is judged now has waited.
@@ -185,22 +184,16 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
         return verdict;
     }
 
-    private void CountApplied(BulkStep step, ApplyResult result) =>
+    private void CountApplied(BulkStep step, StepResult result) =>
         CountOrWait(step.Item, AsApplied(step.Item, step.Verdict, result));
 
-    private RepairVerdict AsApplied(BulkItem item, RepairVerdict verdict, ApplyResult result)
+    private RepairVerdict AsApplied(BulkItem item, RepairVerdict verdict, StepResult result)
     {
         if (result.Code is ResultCode.NothingToPause or ResultCode.NotPaused)
             return new(RepairOutcome.Known);
         if (result.Code != ResultCode.Ok)
             return Refusal(item, result.Code);
-        if (verdict.Outcome == RepairOutcome.ChangesTask)
-            return verdict;
-
-        var wasAlreadyRepaired = verdict.Outcome == RepairOutcome.Dismisses
-            ? DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed == 0
-            : ChangeResult.Decode(result.Data.Span).Existing;
-        return wasAlreadyRepaired ? new(RepairOutcome.Known) : verdict;
+        return result.Existing ? new(RepairOutcome.Known) : verdict;
     }
 
     private RepairVerdict Refusal(BulkItem item, long code) =>

@@ -13,9 +13,12 @@ namespace XCron.Daemon.Api.Operations.Plans;
 /// Writes the commands of a <see cref="BulkPlanner"/> to the log, a few hundred at a time, so that claims and results
 /// pass between them.
 /// </summary>
-/// <param name="isForTasks">Whether they are deletes, pauses or resumes. Only those can be steps of a batch.</param>
-internal sealed class BulkWriter(IReplica replica, bool isForTasks)
+/// <param name="isForTasks">Whether they are deletes, pauses or resumes. The others are repairs.</param>
+internal sealed class BulkWriter(IReplica replica, ClusterVersion version, bool isForTasks)
 {
+    /// <summary>A run by hand can have a body, so the number of steps does not limit their size.</summary>
+    private const int MaxBatchBytes = 256 * 1024;
+
     public int MaxSteps => isForTasks ? 500 : 256;
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
@@ -24,16 +27,16 @@ internal sealed class BulkWriter(IReplica replica, bool isForTasks)
     /// because no task can follow or need a task without a name.
     /// </param>
     /// <param name="count">Gets each step that the log has decided.</param>
-    public async Task<ApiError?> WriteAsync(BulkStep[] steps, Action<BulkStep, ApplyResult> count)
+    public async Task<ApiError?> WriteAsync(BulkStep[] steps, Action<BulkStep, StepResult> count)
     {
-        if (!isForTasks)
+        if (!isForTasks && !version.Has(Rule.RepairsInBatches))
             return await WriteEachAsync(steps, count);
         return await WriteBatchAsync(Array.FindAll(steps, static step => step.Expected is null), isAtomic: false, count)
             ?? await WriteBatchAsync(Array.FindAll(steps, static step => step.Expected != null), isAtomic: true, count);
     }
 
-    /// <summary>Concurrent commands share a few log entries.</summary>
-    private async Task<ApiError?> WriteEachAsync(BulkStep[] steps, Action<BulkStep, ApplyResult> count)
+    /// <summary>Members of 0.11 take no batch of repairs. Concurrent commands share a few log entries.</summary>
+    private async Task<ApiError?> WriteEachAsync(BulkStep[] steps, Action<BulkStep, StepResult> count)
     {
         var outcomes = await Task.WhenAll(
             steps.Select(async step => await replica.ProposeAsync(step.Verdict.Command!.ToByteArray())));
@@ -43,7 +46,7 @@ internal sealed class BulkWriter(IReplica replica, bool isForTasks)
         foreach (var (step, outcome) in steps.Zip(outcomes))
         {
             if (outcome is ProposeOutcome.Applied applied)
-                count(step, applied.Result);
+                count(step, StepResult.OfRepair(step.Verdict.Command!, applied.Result));
             else if (failed is not ProposeOutcome.Unknown)
                 failed = outcome;
         }
@@ -55,26 +58,26 @@ internal sealed class BulkWriter(IReplica replica, bool isForTasks)
     /// Only an atomic batch can have expectations, and the log refuses it as a whole. So a refused batch is halved
     /// until each failing step stands alone. That step gets the code Changed, so the planner judges it again.
     /// </summary>
-    private async Task<ApiError?> WriteBatchAsync(BulkStep[] steps, bool isAtomic, Action<BulkStep, ApplyResult> count)
+    private async Task<ApiError?> WriteBatchAsync(BulkStep[] steps, bool isAtomic, Action<BulkStep, StepResult> count)
     {
         if (steps.Length == 0)
             return null;
         var batch = new Batch { Atomic = isAtomic, Steps = { steps.Select(static step => step.Verdict.Command) } };
         if (isAtomic)
             batch.Expected.AddRange(steps.Select(static step => step.Expected));
+        if (steps.Length > 1 && batch.CalculateSize() > MaxBatchBytes)
+            return await WriteHalvesAsync(steps, isAtomic, count);
         switch (await replica.ProposeAsync(TaskCommands.EncodeBatch(batch)))
         {
             case ProposeOutcome.Applied { Result.Code: ResultCode.Ok } applied:
                 foreach (var (step, answer) in steps.Zip(StepResults.Decode(applied.Result.Data.Span)))
-                    count(step, new(answer.Code));
+                    count(step, answer);
                 return null;
             case ProposeOutcome.Applied when steps is [var only]:
-                count(only, new(ResultCode.Changed));
+                count(only, StepResult.Of(ResultCode.Changed));
                 return null;
             case ProposeOutcome.Applied:
-                var half = steps.Length / 2;
-                return await WriteBatchAsync(steps[..half], isAtomic, count)
-                    ?? await WriteBatchAsync(steps[half..], isAtomic, count);
+                return await WriteHalvesAsync(steps, isAtomic, count);
 
             // A full disk keeps a reserve for deletes and pauses, but atomic batches may not use it. So the steps are
             // written without their expectations.
@@ -83,6 +86,13 @@ internal sealed class BulkWriter(IReplica replica, bool isForTasks)
             case var outcome:
                 return WriteOutcome.Of(outcome);
         }
+    }
+
+    private async Task<ApiError?> WriteHalvesAsync(BulkStep[] steps, bool isAtomic, Action<BulkStep, StepResult> count)
+    {
+        var half = steps.Length / 2;
+        return await WriteBatchAsync(steps[..half], isAtomic, count)
+            ?? await WriteBatchAsync(steps[half..], isAtomic, count);
     }
 }
 

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Api.Operations.Requests;
 
 /// <summary>
 /// Reads the query parameters type, family, match and merge, which lists of tasks and lists of runs share. A family is
-/// the one-time tasks whose names differ only in an id, such as order/*/cancel.
+/// the tasks of one type whose names differ only in an id, such as order/*/cancel.
 /// </summary>
 internal static class KindFilter
 {
@@ -19,12 +19,15 @@ internal static class KindFilter
         Range = ((int)TaskType.Periodic, (int)TaskType.OneShot),
     };
 
-    public static readonly Field FamilyField =
-        new("family", FieldType.Text, FieldRefusals.Family) { Doc = "Only one-time tasks of this family." };
+    public static readonly Field FamilyField = new("family", FieldType.Text, FieldRefusals.Family)
+    {
+        Doc = "Only one-time tasks of this family. With type 1, the periodic ones instead.",
+    };
 
     public static readonly Field MatchField = new("match", FieldType.Text, FieldRefusals.NamePattern)
     {
-        Doc = "Only one-time tasks whose name matches, or whose URL does if they have no name.",
+        Doc = "Only one-time tasks whose name matches, or whose URL does if they have no name. With type 1, the "
+            + "periodic ones instead.",
     };
 
     public static readonly Field MergeField = new("merge", FieldType.Text, Wording.Same("\"true\""))

@@ -30,12 +30,12 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
         // A run for a time that needs none is more than a repair, so it takes the role write.
         if (!time.IsUnsettled && role.Lacks(ApiRole.Write, ActionRefusals.NeedlessRun) is { } notAllowed)
             return new(RepairOutcome.Refused) { Error = notAllowed };
-        return RefuseMemory(task, opening) is { } full
+        return RefuseMemory(task, isRepair: time.IsUnsettled, opening) is { } full
             ? new(RepairOutcome.NoMemory) { Error = full, Warnings = verdict.Warnings }
             : verdict;
     }
 
     /// <summary>A task's first open run is already in the memory budget, so only a further run is refused.</summary>
-    public ApiError? RefuseMemory(TaskRecord task, int opening = 0) =>
-        task.Runs.Count + opening > 0 ? budget.RefuseGrowth(0) : null;
+    public ApiError? RefuseMemory(TaskRecord task, bool isRepair, int opening = 0) =>
+        task.Runs.Count + opening > 0 ? budget.RefuseGrowth(isRepair ? -budget.SpareBytesForRepairs : 0) : null;
 }

@@ -42,7 +42,11 @@ internal sealed class RunFailedOperation(
             return WriteOutcome.NoMajority;
         // After a restart, the recent runs are read from the state in the background.
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
+        return await calls.RunAsync(request.Intent.IsDryRun, () => RetryAsync(request, caller), caller.Aborted);
+    }
 
+    private async Task<ApiResult<RunFailedResponse>> RetryAsync(RunFilter request, ICaller caller)
+    {
         // A person who lists run_ids gets these runs even if their times are settled. A person who selects by error
         // knows how the runs failed, and so accepts that their work may have been done.
         var isByName = request is { Runs: not null, UnlessSettled: false };

@@ -140,7 +140,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     private ApiError? Reserve(TaskRecord task, RunTask command, MemoryReservation reservation, ApiRole role)
     {
         if (task.Runs.FindAt(command.ScheduledMs) is null
-            && new RepairGate(state, budget, role).RefuseMemory(task) is { } noMemory)
+            && new RepairGate(state, budget, role).RefuseMemory(task, isRepair: false) is { } noMemory)
             return noMemory;
         return (command.Body.IsEmpty ? null : TaskSize.CheckRun(task, command.Body.Length))
             ?? reservation.AddAll(command.Body.Length);

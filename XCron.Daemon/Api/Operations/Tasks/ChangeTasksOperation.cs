@@ -129,7 +129,8 @@ internal sealed class ChangeTasksOperation(
 
         // The change goes on if the client leaves, so that its timeout does not leave half of the tasks changed.
         using var progress = calls.Begin(caller);
-        var (response, error) = await ChangeAsync(request with { Progress = progress }, caller);
+        var (response, error) = await calls.RunAsync(
+            request.Intent.IsDryRun, () => ChangeAsync(request with { Progress = progress }, caller), caller.Aborted);
         if (response is not null && familyWarnings.Length > 0)
             response = response with { Warnings = [.. familyWarnings, .. response.Warnings ?? []] };
         return new(response, error);

@@ -261,9 +261,9 @@ internal sealed record TaskFilter
             return false;
         if (Set is not null && !definition.Set.SequenceEqual(Set))
             return false;
-        if (InFamily is not null && !definition.IsInFamily(InFamily))
+        if (InFamily is not null && !definition.IsInFamily(InFamily, Type ?? TaskType.OneShot))
             return false;
-        if (Match is not null && !definition.HasPattern(Match))
+        if (Match is not null && !definition.HasPattern(Match, Type ?? TaskType.OneShot))
             return false;
 
         var type = TaskType.Unspecified;

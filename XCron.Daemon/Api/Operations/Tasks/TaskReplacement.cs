@@ -96,7 +96,8 @@ internal sealed class TaskReplacement(
         if (planned.Steps.Count == 0)
             return (planned, null, null);
 
-        var refusal = memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, planned.Before, planned.Definition.Span));
+        var growthBytes = GrowthEstimate.OfOnly(state.Tasks, planned.Before, planned.Definition.Span);
+        var refusal = memory.AddAll(growthBytes, isRepair: GrowthEstimate.IsInTrouble(planned.Before));
         var batch = new Batch
         {
             Atomic = true, Steps = { planned.Steps }, Expected = { Expectations.OfTask(name, planned.Before) },

@@ -86,7 +86,8 @@ internal sealed class UpdateTaskOperation(
         }
 
         using var memory = new MemoryReservation(budget);
-        if (memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, record, update.Definition.Span)) is { } noMemory)
+        var growthBytes = GrowthEstimate.OfOnly(state.Tasks, record, update.Definition.Span);
+        if (memory.AddAll(growthBytes, isRepair: GrowthEstimate.IsInTrouble(record)) is { } noMemory)
             return noMemory;
 
         var planned = PlanOf(record, update);

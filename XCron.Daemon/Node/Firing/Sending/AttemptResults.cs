@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Planning;
 using XCron.Daemon.State;
@@ -22,10 +23,13 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     private const int ShortErrorCharacters = 40;
 
     /// <summary>
-    /// While more runs than this are retrying, those with retry.for do not keep the body of a response. Otherwise an
-    /// outage would store the same error page with each task.
+    /// While more runs than this are retrying, they do not keep the body of a response. Otherwise an outage would
+    /// store the same error page with each task.
     /// </summary>
     private const int MaxRetryingWithAnswer = 10_000;
+
+    /// <summary>Nor do they if the bodies would take more than this part of the memory for tasks.</summary>
+    private const int ShareOfAnswers = 100;
 
     public static FinishAttempt OfGivenBack(in AttemptTicket ticket) => new()
     {
@@ -116,9 +120,15 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         }
 
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
-        var retriesWithRetryFor = definition.RetryForMs != 0 && result.RetryAtMs != 0;
-        if (retriesWithRetryFor && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)
+        if (result.RetryAtMs != 0 && result.Answer.Length > 0 && !HasRoomFor(result.Answer))
             result.Answer = "";
+    }
+
+    private bool HasRoomFor(string answer)
+    {
+        var retrying = tasks.Counters.Retrying;
+        var allBytes = retrying * Encoding.UTF8.GetByteCount(answer);
+        return retrying <= MaxRetryingWithAnswer && allBytes <= options.MaxTaskBytes() / ShareOfAnswers;
     }
 
     /// <summary>Returns an addition to the error if xcron does not follow the Retry-After of the response.</summary>

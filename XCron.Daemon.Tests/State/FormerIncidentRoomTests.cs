@@ -5,7 +5,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.State;
 
-internal sealed class IncidentRoomTests
+internal sealed class FormerIncidentRoomTests
 {
     private static readonly TaskRecord Failing = new()
     {
@@ -18,7 +18,7 @@ internal sealed class IncidentRoomTests
         var random = new Random(seed);
         var deliveries = new AlertDeliveries();
         var table = new IncidentTable(deliveries);
-        var room = new IncidentRoom(table, deliveries);
+        var room = new FormerIncidentRoom(table, deliveries);
         deliveries.Record(new RecordAlert { Address = 77, Configured = { 77 } });
         for (var task = 1UL; task < 3500; task++)
         {

@@ -1,24 +1,23 @@
 using System.Globalization;
-using XCron.Daemon.Tests.Gateways;
 
-namespace XCron.Daemon.Tests.Simulation.Gateways;
+namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
 /// <c>dotnet run -c Release --project XCron.Daemon.Tests -- gateways 1 200</c> judges the random stories of 200 seeds.
 /// </summary>
-internal static class GatewaysCommand
+internal static class SeedsCommand
 {
-    public const string Usage = "usage: gateways FIRST_SEED SEEDS";
+    public const string Usage = "usage: gateways|crowds FIRST_SEED SEEDS";
 
     private const int MaxShownOfSeed = 5;
 
     /// <returns>The process's exit code.</returns>
-    public static int Run(string first, string count)
+    public static int Run(Func<int, List<string>> judge, string first, string count)
     {
         var seeds = Enumerable.Range(
             int.Parse(first, CultureInfo.InvariantCulture), int.Parse(count, CultureInfo.InvariantCulture));
         var failed = 0;
-        foreach (var wrongs in seeds.AsParallel().WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(Judge))
+        foreach (var wrongs in seeds.AsParallel().WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(judge))
         {
             failed += wrongs.Count > 0 ? 1 : 0;
             foreach (var wrong in wrongs.Take(MaxShownOfSeed))
@@ -27,13 +26,5 @@ internal static class GatewaysCommand
 
         Console.WriteLine($"{count} seeds from {first}, {failed} failed");
         return failed == 0 ? 0 : 1;
-    }
-
-    public static List<string> Judge(int seed)
-    {
-        var plan = GatewayPlan.Draw(seed);
-        object[] troubles = [.. plan.Downtimes, .. plan.Deaths];
-        var story = $"seed {seed}, {plan.Gateway.Name}, {string.Join(", ", troubles)}";
-        return new Expectations(GatewayStory.Run(plan)).Judge().ConvertAll(wrong => $"{wrong}; {story}");
     }
 }

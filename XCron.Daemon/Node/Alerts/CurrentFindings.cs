@@ -1,0 +1,45 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Gives one message the counts of the moment in which it is sent. An incident has those of its beginning, which was
+/// seconds ago, or days ago for a reminder. Not thread-safe.
+/// </summary>
+/// <param name="find">Searches the state. It is called at most once.</param>
+internal sealed class CurrentFindings(Func<Finding[]> find)
+{
+    private Finding[] Reportable =>
+        field ??= Array.FindAll(find(), static found => found.Severity.Alert == AlertNeed.Begin);
+
+    /// <summary>What status says now about the subject of an open incident. Null if that has no count, or is over.
+    /// </summary>
+    public Finding? Of(Incident incident)
+    {
+        if (incident is not { Kind: IncidentKind.Finding, Closed: 0 })
+            return null;
+        var stored = incident.ToFinding();
+        return stored.IsOfMany || ProblemKinds.Of(stored).CountsRuns
+            ? Array.Find(Reportable, found => (found.Kind, found.Name, found.Rest, found.Type)
+                == (stored.Kind, stored.Name, stored.Rest, stored.Type))
+            : null;
+    }
+
+    /// <summary>
+    /// For the open incidents of a family: the finding that also counts its tasks without an incident. Null if it has
+    /// no such tasks.
+    /// </summary>
+    public Finding? Of(FamilyNews news)
+    {
+        var kind = news.What == TaskNews.Outstanding ? TaskProblems.RunsOutstanding : TaskProblems.TasksFailing;
+        return news.IsOver ? null : Array.Find(Reportable, found => found.Is(kind) && IsAbout(found, news));
+    }
+
+    public static bool IsAbout(Finding found, FamilyNews news) => found.IsOfMany
+        && news.IsPeriodic == found.Type is not null
+        && (found.Name == news.Name.Text || found.Covers(news.Name.Text));
+}
