@@ -121,7 +121,8 @@ internal static class TaskProblems
     });
 
     /// <summary>For one task or one family, with run, and the count of times.</summary>
-    public static readonly ProblemKind RunsOutstanding = Declare(OfFailures(RunsOutstandingName, WordsOfOutstanding) with
+    public static readonly ProblemKind RunsOutstanding = Declare(OfFailures(
+        RunsOutstandingName, WordsOfOutstanding) with
     {
         EndTitle = static found =>
             TitleOfEnd(found, "is no longer outstanding", "are no longer outstanding", "已不再逾期"),

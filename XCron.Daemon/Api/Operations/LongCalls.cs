@@ -14,7 +14,7 @@ internal sealed class LongCalls
     // The plan of a dry run can take a sixteenth of the memory, and only needs the processor.
     private readonly SemaphoreSlim _dryRuns = new(1);
 
-    /// <summary>Runs a call about many tasks. Dry runs take turns, so that their plans do not fill the memory.</summary>
+    /// <summary>Runs a call about many tasks. Dry runs take turns, so that their plans fit into memory.</summary>
     public async Task<T> RunAsync<T>(bool isDryRun, Func<Task<T>> call, CancellationToken aborted)
     {
         if (!isDryRun)

@@ -56,7 +56,7 @@ internal static class WebhookFormat
             WriteRun(json, incident, run, hasRunId: true);
         else if (!AlertMessage.IsOver(incident))
             WriteIfAny(json, "answer", found.Answer);
-        if (ProblemKinds.Of(found).CountsRuns || found.IsOfMany)
+        if ((ProblemKinds.Of(found).CountsRuns || found.IsOfMany) && !AlertMessage.IsOver(incident))
             json.WriteNumber("count"u8, found.Count);
         if (found.Endpoint is not null)
             json.WriteString("endpoint"u8, found.Endpoint);

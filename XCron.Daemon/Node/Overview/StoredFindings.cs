@@ -59,7 +59,7 @@ internal static class StoredFindings
     public static string ShareOf(ulong address) => $"{address:x16}";
 
     /// <summary>The command that begins an incident, or gives it a new detail.</summary>
-    /// <param name="replaces">Whether an open incident ends without a message, and this one begins in its place.</param>
+    /// <param name="replaces">Whether this one takes the place of an open incident, which ends silently.</param>
     public static byte[] EncodeReport(Finding found, IncidentKey key, string share, long nowMs, bool replaces = false)
     {
         var json = JsonOf(found with { Since = found.Since ?? new Moment(nowMs), Tasks = found.Tasks?.Take(MaxTasks) });

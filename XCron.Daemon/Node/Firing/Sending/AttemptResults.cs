@@ -23,12 +23,9 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     private const int ShortErrorCharacters = 40;
 
     /// <summary>
-    /// While more runs than this are retrying, they do not keep the body of a response. Otherwise an outage would
-    /// store the same error page with each task.
+    /// Retrying runs keep no new body of a response if such bodies would take more than this part of the memory for
+    /// tasks. Otherwise an outage would store the same error page with each task.
     /// </summary>
-    private const int MaxRetryingWithAnswer = 10_000;
-
-    /// <summary>Nor do they if the bodies would take more than this part of the memory for tasks.</summary>
     private const int ShareOfAnswers = 100;
 
     public static FinishAttempt OfGivenBack(in AttemptTicket ticket) => new()
@@ -120,16 +117,14 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         }
 
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
-        if (result.RetryAtMs != 0 && result.Answer.Length > 0 && !HasRoomFor(result.Answer))
+        if (result.RetryAtMs != 0 && result.Answer.Length > 0 && !HasRoomFor(result.Answer, latest))
             result.Answer = "";
     }
 
-    private bool HasRoomFor(string answer)
-    {
-        var retrying = tasks.Counters.Retrying;
-        var allBytes = retrying * Encoding.UTF8.GetByteCount(answer);
-        return retrying <= MaxRetryingWithAnswer && allBytes <= options.MaxTaskBytes() / ShareOfAnswers;
-    }
+    /// <summary>A run that has a body keeps one, so an alert can quote the service in any outage.</summary>
+    private bool HasRoomFor(string answer, TaskRecord latest) =>
+        answer.Length <= latest.Run!.LastAttempt?.Answer.Length
+        || tasks.Counters.Retrying * Encoding.UTF8.GetByteCount(answer) <= options.MaxTaskBytes() / ShareOfAnswers;
 
     /// <summary>Returns an addition to the error if xcron does not follow the Retry-After of the response.</summary>
     private static string AboutRetryAfter(CallbackAnswer answer, TaskDefinition definition, FinishAttempt result)
