@@ -40,8 +40,10 @@ public sealed class ClusterNode : IAsyncDisposable
 
     // Set by the start, in this order. The dispose waits for the start, and requests read the volatile ones.
     private volatile RaftDirectory? _directory;
+    private volatile bool _hasUnfinishedRestore;
     private volatile MemberStation? _station;
     private volatile RaftNode? _node;
+    private volatile Task _listening = Task.CompletedTask;
     private Meter? _gauges;
     private Task _loops = Task.CompletedTask;
 
@@ -65,10 +67,10 @@ public sealed class ClusterNode : IAsyncDisposable
     public NodeId Id => _directory?.NodeId ?? NodeId.None;
 
     /// <summary>
-    /// Whether somebody has deleted or moved the data directory under this node. Writes to its open files still succeed
-    /// then, but the next start finds nothing. Each call asks the file system.
+    /// Why this node rejects proposals and read barriers and runs no <see cref="LeaderService"/>, or null. <see
+    /// cref="WhyNotReady"/> then says the same.
     /// </summary>
-    public bool IsDirectoryGone => _directory?.Disk.Exists(IdentityFile.Name) == false;
+    public Unfitness? Unfit => _station?.Fitness.Problem;
 
     /// <summary>The Raft node, with its status and leadership. Null until this node has found its cluster.</summary>
     public RaftNode? Node => _node;
@@ -110,8 +112,9 @@ public sealed class ClusterNode : IAsyncDisposable
 
     internal TimeProvider Time => _options.Raft.TimeProvider;
 
-    /// <summary>Null while this node answers no other node.</summary>
-    internal MemberStation? Answering => _stopping.IsCancellationRequested ? null : _station;
+    /// <summary>Null while this node answers no other. After a failed restore, none may take it for new.</summary>
+    internal MemberStation? Answering =>
+        _stopping.IsCancellationRequested || _hasUnfinishedRestore ? null : _station;
 
     /// <summary>Null unless the node was started with an <see cref="IVersionedStateMachine"/>.</summary>
     internal VersionRules? Versions => _station?.Identity.Rules as VersionRules;
@@ -124,6 +127,9 @@ public sealed class ClusterNode : IAsyncDisposable
 
     /// <summary>Null until the loops run too, because they check whether this node may take part.</summary>
     private RaftStatus? StatusAfterStart => _started.Task.IsCompleted ? _node?.Status : null;
+
+    /// <summary>Null while a request should wait for the start.</summary>
+    private RaftNode? Running => _listening.IsCompleted ? _node : null;
 
     private MemberStation Station => _station ?? throw new InvalidOperationException("The node has not started.");
 
@@ -164,12 +170,12 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <inheritdoc cref="RaftNode.ProposeAsync(ReadOnlyMemory{byte}, ProposalUrgency)" path="/param"/>
     public ValueTask<ProposeOutcome> ProposeAsync(
         ReadOnlyMemory<byte> command, ProposalUrgency urgency = ProposalUrgency.Ordinary) =>
-        _node is { } node ? node.ProposeAsync(command, urgency) : ProposeLaterAsync(command.ToArray(), urgency);
+        Running is { } node ? node.ProposeAsync(command, urgency) : ProposeLaterAsync(command.ToArray(), urgency);
 
     /// <summary>Like <see cref="RaftNode.ReadBarrierAsync"/>, and waits for the start like a proposal.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public async ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
-        (_node ?? await AwaitNodeAsync(cancellationToken).ConfigureAwait(false)) is { } node
+        (Running ?? await AwaitNodeAsync(cancellationToken).ConfigureAwait(false)) is { } node
         && await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
 
     /// <summary>
@@ -200,7 +206,9 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="PeerCallException">There was no answer.</exception>
     public Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken = default) =>
-        Task.Run(() => Station.IdentifyAsync(address, cancellationToken), cancellationToken);
+        Member.IsAddressWithPort(address)
+            ? Task.Run(() => Station.IdentifyAsync(address, cancellationToken), cancellationToken)
+            : Task.FromException<NodeDescription>(new PeerCallException(NoAddress(address), refused: false));
 
     /// <summary>
     /// Calls a gRPC service of your own that a member serves at its address. It uses this node's TLS options, finds a
@@ -267,6 +275,9 @@ public sealed class ClusterNode : IAsyncDisposable
         new Start(stateMachine, new(), dialer ?? _channels, transport ?? _transport) { EnsuresEmptyState = true },
         CancellationToken.None);
 
+    private static string NoAddress(string address) =>
+        $"the address is \"{address}\"; must be host:port, with a port from 1 to 65535";
+
     private IEnumerable<string> KnownHosts() =>
         [.. _station?.Identity.KnownHosts ?? [], .. _transport.PeerHosts, .. _options.Peers, .. _options.Join];
 
@@ -294,6 +305,7 @@ public sealed class ClusterNode : IAsyncDisposable
                     : start.Rules,
                 Addresses = _addresses,
             };
+            _hasUnfinishedRestore = directory.HasUnfinishedRestore;
             _station = new MemberStation(
                 identity, _memberOptions, start.Dialer, new Seat(directory.Disk, _memberOptions, _trace),
                 new AdmissionMark(directory.Disk, _trace), Time, new Random(_options.Raft.Seed), _trace);
@@ -309,18 +321,20 @@ public sealed class ClusterNode : IAsyncDisposable
             var formed = directory.InitialMembership;
             start.Transport.Origin = await Station.PrepareAsync(directory, either.Token).ConfigureAwait(false);
             var node = await RaftNode.StartNodeAsync(
-                directory, _options.Raft, start.StateMachine, start.Transport, _logger, start.EnsuresEmptyState,
-                either.Token).ConfigureAwait(false);
+                directory, _options.Raft, start.StateMachine, start.Transport, _logger, Station.Fitness,
+                start.EnsuresEmptyState, either.Token).ConfigureAwait(false);
+            var access = new NodeAccess(node, start.Transport, directory.InitialMembership!.Epoch);
+            if (start.Transport == _transport) // no other cluster can call on the transport of a test
+                _listening = Station.ListenAsync(access, either.Token);
 
             // Before the loops, because they ask the rules at once, and those may read Node.
             _node = node;
-            var access = new NodeAccess(node, start.Transport, directory.InitialMembership!.Epoch);
-            _gauges = NodeGauges.Observe(() => node.Status);
+            _gauges = NodeGauges.Observe(() => node.Status, () => node.SnapshotAge);
             Task[] loops = [.. Station.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
-            var raising = Versions?.RunAsync(node, access, _stopping.Token) ?? Task.CompletedTask;
-            _loops = SuperviseAsync(node, [.. loops, raising]);
+            _loops = SuperviseAsync(node, [.. loops, RaiseVersionAsync(node, access)]);
             if (formed is not null)
                 Station.WarnOfNewPeers(formed, access.Membership);
+            await _listening.ConfigureAwait(false);
         }
         catch (Exception failure) when (!cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
         {
@@ -331,6 +345,12 @@ public sealed class ClusterNode : IAsyncDisposable
         {
             _started.SetResult(_node);
         }
+    }
+
+    private async Task RaiseVersionAsync(RaftNode node, NodeAccess access)
+    {
+        await _listening.ConfigureAwait(false);
+        await (Versions?.RunAsync(node, access, _stopping.Token) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>Reports the first failure at once, and stops the node: a copy, for example, must not vote.</summary>
@@ -368,6 +388,9 @@ public sealed class ClusterNode : IAsyncDisposable
         MemberRequest.Types.Action action, string address, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(address);
+        if (action == MemberRequest.Types.Action.Add && !Member.IsAddressWithPort(address))
+            return Task.FromResult<MemberOutcome>(new MemberOutcome.Refused(NoAddress(address)));
+
         return _station is { } station
             ? Task.Run(() => station.ChangeAsync(action, address, cancellationToken), CancellationToken.None)
             : Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
@@ -376,10 +399,16 @@ public sealed class ClusterNode : IAsyncDisposable
     private async ValueTask<ProposeOutcome> ProposeLaterAsync(ReadOnlyMemory<byte> command, ProposalUrgency urgency) =>
         await AwaitNodeAsync(CancellationToken.None).ConfigureAwait(false) is { } node
             ? await node.ProposeAsync(command, urgency).ConfigureAwait(false)
-            : new ProposeOutcome.Rejected(_started.Task.IsCompleted ? RejectReason.Stopping : RejectReason.NoLeader);
+            : new ProposeOutcome.Rejected(
+                _started.Task.IsCompleted ? RejectReason.Stopping
+                : _hasUnfinishedRestore ? RejectReason.RestoreUnfinished
+                : RejectReason.NoLeader);
 
     private async Task<RaftNode?> AwaitNodeAsync(CancellationToken cancellationToken)
     {
+        if (_hasUnfinishedRestore)
+            return null;
+
         Task waiting = _started.Task.WaitAsync(_options.Raft.RequestTimeout, Time, cancellationToken);
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();

@@ -103,7 +103,7 @@ public sealed record ClusterOptions
             [(Terms.Address, needsAddress ? [Address] : []), (Terms.Peers, Peers), (Terms.Join, Join)];
         foreach (var (name, addresses) in lists)
         {
-            if (addresses.FirstOrDefault(static address => !Member.IsAddress(address) || !HasPort(address)) is { } bad)
+            if (addresses.FirstOrDefault(static address => !Member.IsAddressWithPort(address)) is { } bad)
                 throw new ArgumentException($"{name} has \"{bad}\"; must be host:port, with a port from 1 to 65535.");
             if (addresses.FirstOrDefault(IsWildcard) is { } wildcard)
                 throw new ArgumentException($"{name} has \"{wildcard}\"; must be an address that others can call.");
@@ -113,8 +113,6 @@ public sealed record ClusterOptions
             throw new ArgumentException($"{Terms.Join} has only this node; must name a node of a running cluster.");
 
         Raft.ThrowIfContradictory();
-
-        static bool HasPort(string address) => address.LastIndexOf(':') > address.LastIndexOf(']');
 
         static bool IsWildcard(string address) => new Uri($"http://{address}").Host is "0.0.0.0" or "[::]";
     }
@@ -131,6 +129,7 @@ public sealed record ClusterOptions
         PeerTls = PeerTls,
         Locate = locate,
         CalledByOther = call => station?.Invoke()?.CalledByOther(call),
+        CalledBeforeStart = call => station?.Invoke()?.CalledBeforeStart(call),
         Claimed = (id, from) => station?.Invoke()?.Claimed(id, from),
         Rules = () => station?.Invoke()?.Identity.Rules,
         Terms = Terms,

@@ -33,6 +33,14 @@ public class ClusterRules
     public virtual bool IsLocked => false;
 
     /// <summary>
+    /// Whether the node still takes proposals and read barriers while it is <see cref="ClusterNode.Unfit"/> for this
+    /// reason. The application must then keep its clients from harm itself. A node without its directory takes no
+    /// proposals in any case. The default is false.
+    /// </summary>
+    /// <param name="reason">See <see cref="Unfitness.Reason"/>.</param>
+    public virtual bool ServesWhile(RejectReason reason) => false;
+
+    /// <summary>
     /// Whether this address may call without a secret or a certificate, although it is not one of <see
     /// cref="ClusterNode.KnowsMachineAsync">the cluster's</see>. The default is false.
     /// </summary>

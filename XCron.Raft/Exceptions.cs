@@ -108,7 +108,7 @@ public sealed class DiskFullException : IOException
 /// cref="RaftNode.Completion"/> fails with this exception. Do not retry in the same process. After a restart, the node
 /// reads what is on disk.
 /// </summary>
-public sealed class LogWriteFailedException : IOException
+internal sealed class LogWriteFailedException : IOException
 {
     internal LogWriteFailedException(string what, Exception cause)
         : base($"{what} failed. The log can no longer be trusted, and the node must stop: {cause.Message}", cause)

@@ -7,15 +7,17 @@ namespace XCron.Raft;
 public abstract class LeaderService(ClusterNode node) : BackgroundService
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan FitnessInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Called once for each term in which this node leads, when the state machine has all commands of earlier leaders.
-    /// The next call waits until this one has ended. If it throws, the application stops with exit code 1. A leader
-    /// that was paused learns late that its term is over, so propose through <paramref name="term"/>, and give its
-    /// number to other systems as a fencing token.
+    /// Called for each term in which this node leads, when the state machine has all commands of earlier leaders. The
+    /// next call waits until this one has ended. If it throws, the application stops with exit code 1. A leader that
+    /// was paused learns late that its term is over, so propose through <paramref name="term"/>, and give its number to
+    /// other systems as a fencing token. It is called again in one term only if the node was <see
+    /// cref="ClusterNode.Unfit"/> in between.
     /// </summary>
     /// <param name="term">This term.</param>
-    /// <param name="cancellationToken">Cancelled when the term has ended, or the application stops.</param>
+    /// <param name="cancellationToken">Cancelled when the term has ended, the node is unfit, or it stops.</param>
     protected abstract Task LeadAsync(LeaderTerm term, CancellationToken cancellationToken);
 
     /// <inheritdoc/>
@@ -48,10 +50,14 @@ public abstract class LeaderService(ClusterNode node) : BackgroundService
         var watching = CancelAtEndAsync(raft, term, ended);
         try
         {
-            while (!await raft.ReadBarrierAsync(ended.Token).ConfigureAwait(false))
-                await Task.Delay(RetryDelay, node.Time, ended.Token).ConfigureAwait(false);
-            if (Leads(raft.Leadership, term))
-                await LeadAsync(new LeaderTerm(raft, term), ended.Token).ConfigureAwait(false);
+            do
+            {
+                while (raft.Fitness.AgainstProposals is not null
+                    || !await raft.ReadBarrierAsync(ended.Token).ConfigureAwait(false))
+                    await Task.Delay(RetryDelay, node.Time, ended.Token).ConfigureAwait(false);
+            }
+            while (Leads(raft.Leadership, term) && !await LeadWhileFitAsync(raft, term, ended.Token)
+                .ConfigureAwait(false));
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
@@ -62,6 +68,34 @@ public abstract class LeaderService(ClusterNode node) : BackgroundService
             await ended.CancelAsync().ConfigureAwait(false);
             await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <returns>False if the work was cancelled because the node is unfit.</returns>
+    private async Task<bool> LeadWhileFitAsync(RaftNode raft, Term term, CancellationToken ended)
+    {
+        using var fit = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        var watching = CancelWhenUnfitAsync(raft, fit);
+        try
+        {
+            await LeadAsync(new LeaderTerm(raft, term), fit.Token).ConfigureAwait(false);
+            return !fit.IsCancellationRequested || ended.IsCancellationRequested;
+        }
+        catch (OperationCanceledException) when (fit.IsCancellationRequested && !ended.IsCancellationRequested)
+        {
+            return false;
+        }
+        finally
+        {
+            await fit.CancelAsync().ConfigureAwait(false);
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task CancelWhenUnfitAsync(RaftNode raft, CancellationTokenSource fit)
+    {
+        while (raft.Fitness.AgainstProposals is null)
+            await Task.Delay(FitnessInterval, node.Time, fit.Token).ConfigureAwait(false);
+        await fit.CancelAsync().ConfigureAwait(false);
     }
 }
 

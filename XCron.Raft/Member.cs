@@ -30,6 +30,10 @@ public sealed record Member(NodeId Id, string Address, Suffrage Suffrage = Suffr
         && Uri.TryCreate($"http://{address}", UriKind.Absolute, out var uri)
         && uri is { Port: > 0, UserInfo: "", PathAndQuery: "/", Fragment: "" }
         && !address.EndsWith(':');
+
+    /// <summary>Without a port, a call would go to port 80.</summary>
+    internal static bool IsAddressWithPort(string address) =>
+        IsAddress(address) && address.LastIndexOf(':') > address.LastIndexOf(']');
 }
 
 /// <summary>Whether a member takes part in decisions.</summary>

@@ -48,6 +48,20 @@ public enum RejectReason : byte
 
     /// <summary>The proposal was bound to a term in which this node does not lead, or no longer leads.</summary>
     TermEnded = 6,
+
+    /// <summary>
+    /// Another cluster has a member at this node's address. Usually this node is that member, and has lost its disk.
+    /// </summary>
+    SecondCluster = 7,
+
+    /// <summary>The data directory was deleted or moved while the node was running.</summary>
+    DirectoryGone = 8,
+
+    /// <summary>This node has formed a cluster alone, and does not know yet whether it keeps it.</summary>
+    Undecided = 9,
+
+    /// <summary>A <see cref="RaftDirectory.Restore"/> into the data directory has failed or was interrupted.</summary>
+    RestoreUnfinished = 10,
 }
 
 /// <summary>Which proposals are accepted when disk space is low or the node is overloaded.</summary>

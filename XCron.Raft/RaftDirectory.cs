@@ -37,6 +37,15 @@ public sealed class RaftDirectory : IDisposable
 
     internal IDisk Disk { get; }
 
+    /// <summary>Whether a real directory was deleted or moved. Thread-safe. Each call asks the file system.</summary>
+    internal bool IsGone => _lock is not null && !Disk.Exists(IdentityFile.Name);
+
+    internal bool HasUnfinishedRestore => !_identity.IsFormed && Disk.Exists(Backup.Marker);
+
+    internal string WhyUnfinished =>
+        $"a restore into {Path} has failed or was interrupted. Stop this node, and restore again. To start without "
+        + "the backup, delete that directory";
+
     /// <summary>
     /// Opens a directory. If it does not exist, creates it with a new identity, which is on disk when this returns. You
     /// can call this again after a failure. The files of version 0.1 are converted, with commands and snapshots as they
@@ -90,7 +99,8 @@ public sealed class RaftDirectory : IDisposable
     /// <summary>
     /// Fills an empty directory from a backup of <see cref="RaftNode.BackUpAsync"/>. Its node is then the only member
     /// of a new cluster, which others can join. That cluster has a new id, so it cannot disturb the old one. This needs
-    /// twice the size of the backup on the disk. After a failure or a crash, call it again before you start the node.
+    /// twice the size of the backup on the disk. After a failure or a crash, call it again: until then, a node with
+    /// this directory forms no cluster. The terms of the new cluster are far above those of the old one.
     /// </summary>
     /// <param name="path">The directory. It is created if it does not exist.</param>
     /// <param name="backup">Is read to its end, and not closed.</param>
@@ -107,11 +117,10 @@ public sealed class RaftDirectory : IDisposable
         using var directoryLock = DirectoryLock.Acquire(path);
         var disk = new PosixDisk(path);
         DirectoryReplacement.Finish(disk);
-        if (disk.List().Any(static name => name != DirectoryLock.FileName)
-            || DirectoryReplacement.FoldersOf(disk).Count > 0)
+        if (!Backup.CanRestoreInto(disk))
             throw new InvalidOperationException($"{path} is not empty. Restore the backup into a new directory.");
 
-        Backup.Restore(disk, backup, self);
+        Backup.Restore(disk, backup, self, TimeProvider.System.GetUtcNow());
     }
 
     /// <summary>
@@ -191,6 +200,8 @@ public sealed class RaftDirectory : IDisposable
     {
         if (InitialMembership is not null)
             throw new InvalidOperationException($"{Path} already belongs to cluster {InitialMembership.ClusterId}.");
+        if (HasUnfinishedRestore)
+            throw new InvalidOperationException($"This node belongs to no cluster: {WhyUnfinished}.");
 
         _identity = _identity with { ClusterId = initial.ClusterId, InitialMembership = initial.Encode() };
         IdentityFile.Save(Disk, _identity);

@@ -17,6 +17,7 @@ public sealed class RaftNode : IAsyncDisposable
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _stopping;
     private Exception? _failure;
+    private ITimer? _directoryWatch;
 
     private RaftNode(NodeAssembly node, RaftOptions options, Waits waits, BackgroundTasks background, ILogger logger)
     {
@@ -50,6 +51,16 @@ public sealed class RaftNode : IAsyncDisposable
     /// </summary>
     public Task Completion => _ended.Task;
 
+    /// <summary>Why this node rejects proposals and read barriers, or null.</summary>
+    public Unfitness? Unfit => Fitness.Problem;
+
+    internal Fitness Fitness { get; private init; } = new();
+
+    internal TimeSpan SnapshotAge => _node.Parts.Keeper.Age;
+
+    /// <summary>False while no command was ever applied here, and the node has no snapshot.</summary>
+    internal bool HasCommands => _node.Parts.Applier.HasCommands;
+
     /// <summary>
     /// Reads the directory, restores the state machine from the snapshot, and starts the node. The node applies later
     /// commands in the background; use <see cref="ReadBarrierAsync"/> to wait until it is up to date. If this throws,
@@ -79,7 +90,7 @@ public sealed class RaftNode : IAsyncDisposable
         ILogger? logger = null,
         CancellationToken cancellationToken = default) =>
         StartNodeAsync(
-            directory, options, stateMachine, transport, logger, ensuresEmptyState: false, cancellationToken);
+            directory, options, stateMachine, transport, logger, new(), ensuresEmptyState: false, cancellationToken);
 
     // The type of the second argument tells these overloads apart, and "default" still selects the first.
 #pragma warning disable RS0026, RS0027
@@ -119,37 +130,13 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>
     /// Waits until this node has applied every command that was acknowledged on any node before this call. If this
     /// returns true, a read of the state machine is linearizable (Raft §8, thesis §6.4). If it returns false, no leader
-    /// has confirmed this within <see cref="RaftOptions.RequestTimeout"/>. The cost is one round of heartbeats, which
-    /// all waiting reads share. Without this call, a read of the state machine can miss commands that were acknowledged
-    /// long ago.
+    /// has confirmed this within <see cref="RaftOptions.RequestTimeout"/>, or the node is <see cref="Unfit"/>. The cost
+    /// is one round of heartbeats, which all waiting reads share. Without this call, a read of the state machine can
+    /// miss commands that were acknowledged long ago.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken = default)
-    {
-        var time = _options.TimeProvider;
-        var began = time.GetTimestamp();
-        while (_options.RequestTimeout - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
-        {
-            var done = _node.Parts.Reads.Join(out var isNew);
-            if (isNew && !_node.Loop.TryPost(new NodeInput.ReadsWaiting()))
-                return false;
-
-            try
-            {
-                if (await _waits.For(done, left, cancellationToken))
-                    return true;
-            }
-            catch (TimeoutException)
-            {
-                return false;
-            }
-
-            // There is no leader, or it has just changed. Ask the next one.
-            await _waits.Delay(_options.RetryDelay, cancellationToken);
-        }
-
-        return false;
-    }
+    public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+        Fitness.AgainstReads is null ? CatchUpAsync(cancellationToken) : new(false);
 
     /// <summary>
     /// Adds a member that receives the log and has no vote. If the member is already known, this changes its address.
@@ -293,7 +280,7 @@ public sealed class RaftNode : IAsyncDisposable
     public async Task BackUpAsync(Stream destination, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(destination);
-        if (!await ReadBarrierAsync(cancellationToken).ConfigureAwait(false))
+        if (!await CatchUpAsync(cancellationToken).ConfigureAwait(false))
             throw new TimeoutException("No leader has confirmed that this node is up to date. No backup was written.");
 
         await SnapshotAsync(cancellationToken).ConfigureAwait(false);
@@ -329,6 +316,34 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>Starts an election now, so that a test need not wait for its first leader.</summary>
     internal void Campaign() => _node.Loop.TryPost(new NodeInput.Campaign());
 
+    /// <summary>A read barrier that also works on an unfit node, which must be able to decide and to back up.</summary>
+    internal async ValueTask<bool> CatchUpAsync(CancellationToken cancellationToken)
+    {
+        var time = _options.TimeProvider;
+        var began = time.GetTimestamp();
+        while (_options.RequestTimeout - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+        {
+            var done = _node.Parts.Reads.Join(out var isNew);
+            if (isNew && !_node.Loop.TryPost(new NodeInput.ReadsWaiting()))
+                return false;
+
+            try
+            {
+                if (await _waits.For(done, left, cancellationToken))
+                    return true;
+            }
+            catch (TimeoutException)
+            {
+                return false;
+            }
+
+            // There is no leader, or it has just changed. Ask the next one.
+            await _waits.Delay(_options.RetryDelay, cancellationToken);
+        }
+
+        return false;
+    }
+
     /// <summary>Proposes a <see cref="VersionMark"/> that is bound to a term.</summary>
     internal ValueTask<ProposeOutcome> ProposeVersionAsync(uint version, Term term) =>
         Post(VersionMark.Encode(version), ProposalUrgency.Vital, term);
@@ -340,6 +355,7 @@ public sealed class RaftNode : IAsyncDisposable
         IStateMachine stateMachine,
         IRaftTransport transport,
         ILogger? logger,
+        Fitness fitness,
         bool ensuresEmptyState,
         CancellationToken cancellationToken)
     {
@@ -375,9 +391,12 @@ public sealed class RaftNode : IAsyncDisposable
                 cancellationToken)
             .ConfigureAwait(false);
         var waits = new Waits(options.TimeProvider, staysInContext: false);
-        var node = new RaftNode(assembly, options, waits, background, logger);
+        var node = new RaftNode(assembly, options, waits, background, logger) { Fitness = fitness };
         background.Failed = node.Fail;
         directory.MarkLogBegun();
+        node._directoryWatch = fitness.Watch(
+            directory, () => node.Status.Membership.Members is [var only] && only.Id == node.Id, node.Fail,
+            why => RaftTrace.Unfit(logger, why));
         node.Start();
         return node;
     }
@@ -401,6 +420,9 @@ public sealed class RaftNode : IAsyncDisposable
 
     private ValueTask<ProposeOutcome> Post(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term)
     {
+        if (Fitness.AgainstProposals is { } unfit)
+            return Rejected(unfit.Reason);
+
         // The core checks this too, but only after the command was copied.
         if (command.Length > _options.MaxEntryBytes)
             return Rejected(RejectReason.TooLarge);
@@ -494,6 +516,7 @@ public sealed class RaftNode : IAsyncDisposable
     private async Task StopAsync()
     {
         var parts = _node.Parts;
+        _directoryWatch?.Dispose();
         await _node.Loop.StopAsync().ConfigureAwait(false);
         parts.Installer.Dispose();
         await parts.Transport.DisposeAsync().ConfigureAwait(false);

@@ -11,8 +11,8 @@ namespace XCron.Raft;
 /// </summary>
 public sealed class RaftRecovery : IDisposable
 {
-    // Terms of the dropped entries must never be used again, and the highest of them may be unknown.
-    private const long TermsLeaptOver = 1 << 20;
+    /// <summary>The terms of lost entries and lost nodes must never be used again, and may be unknown.</summary>
+    internal const long TermsLeaptOver = 1 << 20;
 
     private readonly DirectoryLock? _lock;
     private readonly IDisk _disk;
@@ -193,7 +193,7 @@ public sealed class RaftRecovery : IDisposable
 
         var term = Math.Max(
             Math.Max(_findings.HardState.Term.Value, _findings.LastTerm.Value), _findings.PromisedTerm.Value);
-        term += _findings.Damage.Count > 0 ? TermsLeaptOver : 1;
+        term += TermsLeaptOver;
         var state = _findings.HardState with { Term = new Term(term), Vote = NodeId.None };
         LogRewrite.Write(DirectoryReplacement.Stage(_disk), identity, _findings with { HardState = state }, added);
         return new RecoveryOutcome.Done(DirectoryReplacement.CarryOut(_disk, _findings.WholeSnapshots), members);

@@ -33,6 +33,8 @@ internal sealed class VersionRules(
 
     public override bool IsLocked => application.IsLocked;
 
+    public override bool ServesWhile(RejectReason reason) => application.ServesWhile(reason);
+
     public override bool Trusts(IPAddress address) => application.Trusts(address);
 
     public override void Judged(IPAddress address, bool isTrusted) => application.Judged(address, isTrusted);

@@ -13,10 +13,6 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
         "raft_dir was deleted or moved, so this node stores and sends nothing. Its tasks are only in its memory now. "
         + "Save them with \"xcron backup FILE\", then restart the node, and restore that file";
 
-    private static readonly TimeSpan DirectoryInterval = TimeSpan.FromSeconds(0.5);
-
-    private volatile string? _whyNoWrites;
-
     public event Action? Changed;
 
     public NodeId Self => cluster.Id;
@@ -28,9 +24,11 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
 
     public bool IsDiskFull => Status?.Disk is DiskHealth.Low or DiskHealth.Scarce or DiskHealth.Full;
 
-    public string? WhyNoWrites => _whyNoWrites;
+    public string? WhyNoWrites => cluster.Unfit?.Reason == RejectReason.DirectoryGone && IsAlone
+        ? DirectoryIsGone
+        : null;
 
-    public string? WhyNotReady => _whyNoWrites ?? bind.Explain(cluster.WhyNotReady);
+    public string? WhyNotReady => WhyNoWrites ?? bind.Explain(cluster.WhyNotReady);
 
     public string? WhyUndecided => cluster.WhyUndecided;
 
@@ -46,9 +44,8 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
 
     private RaftNode Node => cluster.Node ?? throw new InvalidOperationException("The node has not started.");
 
-    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) => _whyNoWrites is null
-        ? cluster.ProposeAsync(command, CommandUrgency.Of(command.Span))
-        : new(new ProposeOutcome.Rejected(RejectReason.DiskFull));
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) =>
+        cluster.ProposeAsync(command, CommandUrgency.Of(command.Span));
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
         cluster.ReadBarrierAsync(cancellationToken);
@@ -91,19 +88,6 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
     /// </summary>
     public Task WatchAsync(CancellationToken stopping) => FirstFailure.OfAsync(
         PassOnAsync(Node.WatchLeadershipAsync(stopping)), PassOnAsync(Node.WatchMembershipAsync(stopping)));
-
-    /// <summary>
-    /// Ends when the data directory is gone. A single node then has the only copy of its tasks in memory, so it stays
-    /// up for a backup. A member of a cluster throws, because the others must not count on its log.
-    /// </summary>
-    public async Task WatchDirectoryAsync(CancellationToken stopping)
-    {
-        while (!cluster.IsDirectoryGone)
-            await Task.Delay(DirectoryInterval, TimeProvider.System, stopping);
-        if (!IsAlone)
-            throw new IOException("raft_dir was deleted or moved while this node was running.");
-        _whyNoWrites = DirectoryIsGone;
-    }
 
     private async Task PassOnAsync<T>(IAsyncEnumerable<T> changes)
     {

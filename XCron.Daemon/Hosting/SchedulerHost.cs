@@ -86,7 +86,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
     /// </summary>
     private bool IsStateCurrent => Scheduler.Readiness.IsUpToDate
         && Scheduler.State.Ownership.Find(Scheduler.Session.Node)?.Session == Scheduler.Session
-        && Cluster is { WhyUndecided: null, WhySecondCluster: null };
+        && Cluster.Unfit is null;
 
     /// <summary>Adds metrics for the limits and the configuration of this process.</summary>
     public void Observe(IEnumerable<ConnectionLimit> limits, Reloader reloader)
@@ -122,7 +122,6 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Scheduler.RunFromFloorAsync(() => zones.RunAsync(_stopping.Token), _stopping.Token),
             Scheduler.RunFromFloorAsync(() => notes.RecordAsync(access, _logger, _stopping.Token), _stopping.Token),
             _raft.WatchAsync(_stopping.Token),
-            _raft.WatchDirectoryAsync(_stopping.Token),
             _roots.RunAsync(_stopping.Token),
             new TurnGuard("Reading the keys of the issuer", access.Time, _logger)
                 .RepeatAsync(RefreshIssuerAsync, SampleInterval, _stopping.Token),

@@ -114,6 +114,7 @@ internal sealed class UntrustedCallerTests : IAsyncDisposable
         var node = (ClusterNode)_nodes[0];
         while (node.Answering!.Lone.Standing == Standing.Starting)
             await Task.Delay(KnownMachines.MinInterval / 100, TimeProvider.System, cancellationToken);
+        Assert.That(await node.ProposeAsync(new byte[] { 1 }), Is.TypeOf<ProposeOutcome.Applied>());
         var hello = new Hello { ClusterId = ByteString.CopyFrom(new byte[16]), Address = "x:1", Seat = "127.0.0.1:1" };
 
         var refusal = await RefusalOfAsync(

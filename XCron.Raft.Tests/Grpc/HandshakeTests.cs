@@ -72,7 +72,7 @@ internal sealed class HandshakeTests
         var hello = Handshake.HelloOf(_host, secret);
         (hello.ClusterId, hello.Seat) = (ByteString.CopyFrom(Guid.NewGuid().ToByteArray()), "node1:1");
 
-        return Handshake.ForeignCallOf(hello, _host, new(Secret)) is not null;
+        return Handshake.ForeignCallOf(hello, _host.ClusterId, new(Secret)) is not null;
     }
 
     [Test]
@@ -81,7 +81,7 @@ internal sealed class HandshakeTests
         var hello = Hello();
         (hello.ClusterId, hello.Address) = (ByteString.CopyFrom(Guid.NewGuid().ToByteArray()), "");
 
-        Assert.That(Handshake.ForeignCallOf(hello, _host, new(Secret)), Is.Null);
+        Assert.That(Handshake.ForeignCallOf(hello, _host.ClusterId, new(Secret)), Is.Null);
     }
 
     private Hello Hello() => Handshake.HelloOf(_host, Secret);

@@ -27,7 +27,7 @@ internal sealed class NodeGaugesTests
             PendingProposals = 0,
             Peers = [new(peer.Id, new LogIndex(30), default), new(new NodeId(9), LogIndex.Zero, default)],
         };
-        using var meter = NodeGauges.Observe(() => status);
+        using var meter = NodeGauges.Observe(() => status, static () => TimeSpan.FromMinutes(2));
         using var listener = new MeterListener();
         List<string> seen = [];
         listener.InstrumentPublished = (gauge, _) =>
@@ -37,6 +37,7 @@ internal sealed class NodeGaugesTests
         };
         listener.SetMeasurementEventCallback<long>((gauge, value, tags, _) =>
             seen.Add($"{gauge.Name["xcron.raft.".Length..]}{string.Concat(tags.ToArray())} {value}"));
+        listener.SetMeasurementEventCallback<double>((gauge, value, _, _) => seen.Add($"{gauge.Name} {value}"));
         listener.Start();
         status = status with { Term = new Term(7) };
 
@@ -46,7 +47,7 @@ internal sealed class NodeGaugesTests
         [
             "term 7", "has_leader 1", "commit_index 41", "applied_index 40", "last_index 42", "log.size 1024",
             "role[role, follower] 0", "role[role, precandidate] 0", "role[role, candidate] 0", "role[role, leader] 1",
-            "lag[peer, b:1] 11",
+            "lag[peer, b:1] 11", "xcron.raft.snapshot.age 120",
         ]));
     }
 }

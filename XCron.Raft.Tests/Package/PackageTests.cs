@@ -24,6 +24,45 @@ internal sealed partial class PackageTests
         Backups.Restore(OptionsOf("new", 0), "backup");
         Console.WriteLine($"restored: {await AddOnEachAsync("new")}");
 
+        var (authority, other) = (Certificate(null), Certificate(null));
+        Console.WriteLine($"same authority: {await FormsAsync("tls", authority)}");
+        Console.WriteLine($"other authority: {await FormsAsync("foreign", other)}");
+
+        // The second node joins, and trusts the first. Only the first can refuse.
+        async Task<bool> FormsAsync(string cluster, X509Certificate2 issuerOfSecond)
+        {
+            using var first = HostOf(OptionsOf(cluster, 0) with { Peers = [] }, Certificate(authority));
+            using var second = HostOf(
+                OptionsOf(cluster, 1) with { Peers = [], Join = [args[0]] }, Certificate(issuerOfSecond));
+            await Task.WhenAll(first.StartAsync(), second.StartAsync());
+            var node = second.Services.GetRequiredService<ClusterNode>();
+            for (var i = 0; i < (cluster == "tls" ? 600 : 80) && node.Node is null; i++)
+                await Task.Delay(100);
+            await Task.WhenAll(second.StopAsync(), first.StopAsync());
+            return node.Node is not null;
+        }
+
+        IHost HostOf(ClusterOptions options, X509Certificate2 own)
+        {
+            var builder = Host.CreateEmptyApplicationBuilder(new());
+            options = Secured.WithOwnAuthority(options with { SharedSecret = "" }, own, authority);
+            builder.Services.AddRaft<Counter>(options);
+            return builder.Build();
+        }
+
+        static X509Certificate2 Certificate(X509Certificate2? issuer)
+        {
+            var key = System.Security.Cryptography.ECDsa.Create();
+            var request = new CertificateRequest($"CN={Guid.NewGuid()}", key, new("SHA256"));
+            var names = new SubjectAlternativeNameBuilder();
+            names.AddIpAddress(System.Net.IPAddress.Loopback);
+            request.CertificateExtensions.Add(names.Build());
+            request.CertificateExtensions.Add(new X509BasicConstraintsExtension(issuer is null, false, 0, true));
+            return issuer is null
+                ? request.CreateSelfSigned(DateTime.Now.AddDays(-1), DateTime.Now.AddDays(1))
+                : request.Create(issuer, issuer.NotBefore, issuer.NotAfter, [1]).CopyWithPrivateKey(key);
+        }
+
         ClusterOptions OptionsOf(string cluster, int index) => new()
         {
             Directory = cluster + index, Address = args[index], Peers = args[..3], SharedSecret = "s3cret",
@@ -64,6 +103,9 @@ internal sealed partial class PackageTests
 
     private string Feed => Path.Combine(_directory.FullName, "feed");
 
+    /// <summary>The project of the README's program.</summary>
+    private string Service => Path.Combine(_directory.FullName, "stranger");
+
     [OneTimeSetUp]
     public async Task Pack()
     {
@@ -72,6 +114,12 @@ internal sealed partial class PackageTests
             TidyTests.SourceFile.Root, "pack", "XCron.Raft", "-c", "Release", "-o", Feed, "-m:1",
             "-p:Version=0.2.0-test", "-p:ContinuousIntegrationBuild=true");
         _package = new PackedPackage(Feed);
+
+        Directory.CreateDirectory(Service);
+        var program = CSharpBlock().Match(_package.Readme).Groups[1].Value;
+        await File.WriteAllTextAsync(Path.Combine(Service, "Program.cs"), program);
+        await File.WriteAllTextAsync(Path.Combine(Service, "kv.csproj"), Project(Feed));
+        await RunAsync(Service, "build", "-o", "out", "-warnaserror");
     }
 
     [OneTimeTearDown]
@@ -86,11 +134,7 @@ internal sealed partial class PackageTests
     public async Task The_service_of_the_readme_survives_the_death_of_its_leader_and_the_loss_of_a_disk(
         CancellationToken cancellation)
     {
-        var project = _directory.CreateSubdirectory("stranger").FullName;
-        await WriteAsync("Program.cs", CSharpBlock().Match(_package.Readme).Groups[1].Value);
-        await WriteAsync("kv.csproj", Project(Feed));
-        await RunAsync(project, "build", "-o", "out", "-warnaserror");
-        using var nodes = new ServiceProcesses(project, cancellation);
+        using var nodes = new ServiceProcesses(Service, cancellation);
         Array.ForEach([0, 1, 2], nodes.Start);
         await nodes.PutAsync(0, "colour", "blue");
 
@@ -112,9 +156,6 @@ internal sealed partial class PackageTests
         Assert.That(
             await Task.WhenAll(keys.Select(key => nodes.GetAsync(second, key))),
             Is.EqualTo(["blue", "large", "round", "light"]));
-
-        Task WriteAsync(string name, string text) =>
-            File.WriteAllTextAsync(Path.Combine(project, name), text, cancellation);
     }
 
     /// <summary>All code of the guide is compiled, with the types of the README.</summary>
@@ -126,7 +167,10 @@ internal sealed partial class PackageTests
         var readme = CSharpBlock().Match(_package.Readme).Groups[1].Value;
         var program = $"""
             using System.Collections.Immutable;
+            using System.Net.Security;
+            using System.Security.Cryptography.X509Certificates;
             using System.Text.Json;
+            using Microsoft.AspNetCore.Server.Kestrel.Https;
             using XCron.Raft;
             using XCron.Raft.Testing;
 
@@ -147,7 +191,8 @@ internal sealed partial class PackageTests
         var addresses = Enumerable.Range(0, 6).Select(static _ => FreePorts.NextAddress());
         Assert.That(
             await RunAsync(project, ["out/guide.dll", .. addresses]),
-            Does.Contain("TrueTrue").And.Contain("shared: 15").And.Contain("restored: 30"));
+            Does.Contain("TrueTrue").And.Contain("shared: 15").And.Contain("restored: 30")
+                .And.Contain("same authority: True").And.Contain("other authority: False"));
         if (!OperatingSystem.IsWindows())
         {
             Assert.That(
@@ -198,6 +243,17 @@ internal sealed partial class PackageTests
                 "XCron.Raft.Grpc.GrpcRaftTransport", "XCron.Raft.Grpc.GrpcTransportOptions",
                 "XCron.Raft.Grpc.RaftHosting",
             ]));
+    }
+
+    [Test]
+    public void The_guide_names_every_public_type()
+    {
+        var list = _package.Guide[_package.Guide.IndexOf("## The types", StringComparison.Ordinal)..];
+
+        Assert.That(
+            _package.PublicTypes.Select(static type => type.Split('.')[^1].Split('`')[0])
+                .Where(name => !list.Contains($"`{name}`", StringComparison.Ordinal)),
+            Is.Empty);
     }
 
     [Test]

@@ -7,25 +7,29 @@ using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Raft.Tests.Package;
 
-/// <summary>Three processes of the README's key-value service, started with the arguments that it shows.</summary>
+/// <summary>Processes of the README's key-value service. The first three are the peers that it shows.</summary>
 internal sealed partial class ServiceProcesses(string project, CancellationToken cancellation) : IDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
-    private readonly string[] _http = [.. Enumerable.Range(0, 3).Select(static _ => FreePorts.NextAddress())];
-    private readonly string[] _peers = [.. Enumerable.Range(0, 3).Select(static _ => FreePorts.NextAddress())];
-    private readonly Process?[] _processes = new Process?[3];
+    private readonly string[] _http = [.. Enumerable.Range(0, 4).Select(static _ => FreePorts.NextAddress())];
+    private readonly string[] _peers = [.. Enumerable.Range(0, 4).Select(static _ => FreePorts.NextAddress())];
+    private readonly Process?[] _processes = new Process?[4];
     private readonly ConcurrentQueue<(int Node, string Line)> _log = new();
     private readonly HttpClient _client = new();
+    private readonly string _name = $"data-{Guid.NewGuid():n}";
 
-    public string DirectoryOf(int node) => Path.Combine(project, $"data{node}");
+    public string DirectoryOf(int node) => Path.Combine(project, $"{_name}-{node}");
 
-    public void Start(int node)
+    public void Start(int node) => Start(node, "Peers", 0, 1, 2);
+
+    /// <summary>The setting is Peers or Join, and has the addresses of the listed nodes.</summary>
+    public void Start(int node, string setting, params int[] listed)
     {
         string[] arguments =
         [
             "out/kv.dll", "--urls", $"http://{_http[node]}", "--Raft:Directory", DirectoryOf(node),
-            "--Raft:Address", _peers[node], "--Raft:Peers", string.Join(',', _peers),
+            "--Raft:Address", _peers[node], $"--Raft:{setting}", string.Join(',', listed.Select(i => _peers[i])),
         ];
         var start = new ProcessStartInfo("dotnet", arguments)
         {
@@ -51,8 +55,42 @@ internal sealed partial class ServiceProcesses(string project, CancellationToken
             .MaxBy(static each => (each.Term.Length, each.Term)).Node;
     }
 
-    public Task UntilLoggedAsync(string text) =>
-        UntilAsync(() => Task.FromResult(_log.Any(each => each.Line.Contains(text))));
+    public Task UntilLoggedAsync(string text, int times = 1) =>
+        UntilAsync(() => Task.FromResult(_log.Count(each => each.Line.Contains(text)) >= times));
+
+    /// <summary>Waits until a node ends by itself, and returns its exit code.</summary>
+    public async Task<int> ExitAsync(int node)
+    {
+        using var process = _processes[node]!;
+        _processes[node] = null;
+        await process.WaitForExitAsync(cancellation);
+        return process.ExitCode;
+    }
+
+    /// <summary>Keeps writing, also while the node is not ready. Returns the confirmed keys.</summary>
+    public async Task<List<string>> HammerAsync(int node, TimeSpan duration)
+    {
+        var confirmed = new List<string>();
+        for (var began = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(began) < duration;)
+        {
+            var key = $"{Guid.NewGuid():n}";
+            try
+            {
+                var url = new Uri($"http://{_http[node]}/kv/{key}?value={key}");
+                using var response = await _client.PutAsync(url, null, cancellation);
+                if (response.IsSuccessStatusCode)
+                    confirmed.Add(key);
+            }
+            catch (Exception failure) when (failure is HttpRequestException or SocketException)
+            {
+                // It does not listen yet, or has ended.
+            }
+
+            await Task.Delay(Look / 5, TimeProvider.System, cancellation);
+        }
+
+        return confirmed;
+    }
 
     public Task PutAsync(int node, string key, string value) => SendAsync(node, HttpMethod.Put, $"{key}?value={value}");
 

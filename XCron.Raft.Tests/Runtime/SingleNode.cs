@@ -22,7 +22,7 @@ internal sealed class SingleNode : IDisposable
     public async Task<RaftNode> StartAsync(IStateMachine machine)
     {
         var node = await RaftNode.StartNodeAsync(
-            Directory, new(), machine, new GrpcRaftTransport(new()), Events, ensuresEmptyState: true, default);
+            Directory, new(), machine, new GrpcRaftTransport(new()), Events, new(), ensuresEmptyState: true, default);
         Assert.That(await node.ReadBarrierAsync());
         return node;
     }

@@ -85,7 +85,7 @@ internal sealed class BackupTests
     }
 
     [Test]
-    public void A_power_failure_during_a_restore_leaves_nothing_or_all([Range(1, 3)] int seed)
+    public void A_power_failure_during_a_restore_leaves_all_or_an_unfinished_restore([Range(1, 3)] int seed)
     {
         var whole = new SimulatedDisk();
         Backup.Restore(whole, new MemoryStream(_backup), Self);
@@ -93,14 +93,27 @@ internal sealed class BackupTests
         for (var operation = 1; operation <= whole.Operations; operation++)
         {
             var disk = new SimulatedDisk { CrashAtOperation = operation };
-            Assert.That(
-                () => Backup.Restore(disk, new MemoryStream(_backup), Self), Throws.TypeOf<SimulatedDiskCrash>());
+            using var backup = new MemoryStream(_backup);
+            Assert.That(() => Backup.Restore(disk, backup, Self), Throws.TypeOf<SimulatedDiskCrash>());
             disk.Crash(random);
 
             using var recovery = new RaftRecovery("restored", disk, directoryLock: null);
 
             Assert.That(recovery.Report.Damage, Is.Empty, $"operation {operation}");
-            Assert.That(disk.List(), Is.Empty.Or.SupersetOf(whole.List()), $"operation {operation}");
+            if (disk.Exists(IdentityFile.Name))
+            {
+                Assert.That(disk.List(), Is.SupersetOf(whole.List()), $"operation {operation}");
+                continue;
+            }
+
+            using var directory = RaftDirectory.OpenOn("restored", disk);
+            Assert.That(directory.HasUnfinishedRestore || backup.Position == 0, $"operation {operation}");
+            if (!directory.HasUnfinishedRestore)
+                continue;
+
+            Assert.That(Backup.CanRestoreInto(disk), $"operation {operation}");
+            Backup.Restore(disk, new MemoryStream(_backup), Self);
+            Assert.That(disk.List(), Is.EquivalentTo(whole.List()), $"operation {operation}");
         }
     }
 

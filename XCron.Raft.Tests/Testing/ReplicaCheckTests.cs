@@ -68,6 +68,15 @@ internal sealed class ReplicaCheckTests
         Throws.InvalidOperationException.With.Message.Contains(message));
 
     [Test]
+    public void A_digest_must_be_rebuilt_by_a_restore([Values] bool rebuilds, [Values(1, 3)] int nodes) => Assert.That(
+        async () =>
+        {
+            await using var cluster = await TestCluster.StartAsync(nodes, _ => new RunningDigest(rebuilds));
+            await (await cluster.LeaderAsync()).Node.ProposeAsync(new byte[] { 7 });
+        },
+        rebuilds ? Throws.Nothing : Throws.InvalidOperationException.With.Message.Contains("must rebuild it"));
+
+    [Test]
     public void One_command_is_enough(
         [Values(Fault.RandomState, Fault.RestoreThrows, Fault.RestoreForgets)] Fault fault) =>
         Assert.That(
@@ -227,6 +236,29 @@ internal sealed class ReplicaCheckTests
         {
             while (!await node.Node.ReadBarrierAsync())
                 Assert.That(node.Node.Completion.IsCompleted, Is.False);
+        }
+    }
+
+    private sealed class RunningDigest(bool rebuilds) : IDigestStateMachine
+    {
+        private readonly Runtime.SumMachine _sum = new() { StoresIndex = false };
+        private ulong _digest;
+
+        public ulong ComputeDigest() => _digest;
+
+        public void Apply(ReadOnlySpan<LogEntry> batch, Span<ApplyResult> results)
+        {
+            _sum.Apply(batch, results);
+            foreach (var entry in batch)
+                _digest += entry.Payload.Span[0];
+        }
+
+        public ISnapshotView Capture() => _sum.Capture();
+
+        public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
+        {
+            await _sum.RestoreAsync(snapshot, cancellationToken);
+            _digest = rebuilds ? (ulong)_sum.Sum : _digest;
         }
     }
 

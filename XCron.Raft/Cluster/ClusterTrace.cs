@@ -123,4 +123,7 @@ internal sealed partial class ClusterTrace(ILogger logger)
 
     [LoggerMessage(4071, LogLevel.Critical, "The application stops, because its Raft node cannot run: {Why}")]
     public partial void ApplicationStops(string why, Exception? failure);
+
+    [LoggerMessage(4082, LogLevel.Error, "This node forms no cluster: {Why}")]
+    public partial void RestoreUnfinished(string why);
 }

@@ -56,6 +56,10 @@ internal interface IMemberAccess
     /// <summary>While this node leads: the last entry that a member has acknowledged from its address, or 0.</summary>
     LogIndex AcknowledgedBy(Member member);
 
+    /// <inheritdoc cref="RaftNode.HasCommands"/>
+    bool HasCommands => true;
+
+    /// <inheritdoc cref="RaftNode.CatchUpAsync"/>
     ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken);
 
     Task<ChangeOutcome> AddLearnerAsync(Member member, CancellationToken cancellationToken);

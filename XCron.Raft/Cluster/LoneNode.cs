@@ -45,6 +45,10 @@ internal sealed class LoneNode(
     /// <summary>Whether this node does not know yet that its cluster is the one to remain.</summary>
     public bool IsUndecided => _others.Length > 0 && Standing != Standing.NotAlone;
 
+    /// <summary>Whether this node may just have lost its disk: it is alone, and has nothing to lose.</summary>
+    public bool MayHaveLostDisk => Standing == Standing.AloneAndEmpty
+        || (Standing != Standing.NotAlone && identity.Raft is { HasCommands: false });
+
     /// <summary>Why this node takes no data and nobody may join it, or null.</summary>
     public string? WhyUndecided => !IsUndecided ? WhyContested : _decision switch
     {

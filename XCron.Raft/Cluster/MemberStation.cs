@@ -13,10 +13,18 @@ internal sealed class MemberStation
 
     private const string Starting = "starting";
 
+    /// <summary>The members of a cluster call a missing one at least once a second.</summary>
+    private static readonly TimeSpan ListeningTime = TimeSpan.FromSeconds(2);
+
+    private static readonly Unfitness Listening = new(
+        RejectReason.Undecided,
+        "this node has just formed a cluster alone, and listens whether another cluster has a member at its address");
+
     private readonly MemberOptions _options;
     private readonly IMemberDialer _dialer;
     private readonly IAdmissionMark _mark;
     private readonly ForeignCalls _foreign;
+    private readonly CallerSearch _callers;
     private readonly SeatProof _proof;
     private readonly TimeProvider _time;
     private readonly Random _random;
@@ -28,6 +36,7 @@ internal sealed class MemberStation
     private volatile MemberSearch? _search;
     private volatile Admission? _admission;
     private volatile SeatWatch? _watch;
+    private volatile bool _isListening;
 
     public MemberStation(
         PeerIdentity identity, MemberOptions options, IMemberDialer dialer, Seat seat, IAdmissionMark mark,
@@ -38,11 +47,15 @@ internal sealed class MemberStation
         _foreign = new ForeignCalls(options, time, trace);
         (_proof, Claims) = (new SeatProof(identity.Address), new SeatClaims(time, trace));
         identity.Lone = Lone = new LoneNode(identity.Rules, identity, mark, _foreign, dialer, options, time, trace);
+        identity.Fitness = Fitness = new(FindUnfitness, ServesWhile) { DirectoryName = options.Terms.Directory };
+        _callers = new CallerSearch(identity, dialer, options, time, trace);
     }
 
     public PeerIdentity Identity { get; }
 
     public LoneNode Lone { get; }
+
+    public Fitness Fitness { get; }
 
     public Seat Seat { get; }
 
@@ -93,7 +106,9 @@ internal sealed class MemberStation
     }
 
     /// <param name="raft">Null until the node runs.</param>
-    public string? WhyNotReady(RaftStatus? raft) => raft is null ? _stage : Lone.WhyUndecided
+    public string? WhyNotReady(RaftStatus? raft) => raft is null ? _callers.AddAdvice(_stage)
+        : Fitness.AgainstProposals?.Why
+        ?? Lone.WhyUndecided
         ?? WhyExcluded()
         ?? _watch?.WhyNotSeated(_admission?.Refusal)
         ?? (_admission?.Refusal is { } refusal ? $"the cluster does not add this node: {refusal}" : WhyNotInStep(raft));
@@ -104,6 +119,13 @@ internal sealed class MemberStation
     /// <exception cref="LogDamagedException">The directory is outdated.</exception>
     public async Task<Origin> PrepareAsync(RaftDirectory directory, CancellationToken stopping)
     {
+        if (directory.HasUnfinishedRestore)
+        {
+            Fitness.RestoreIsUnfinished(directory);
+            _trace.RestoreUnfinished(_stage = directory.WhyUnfinished);
+            await Task.Delay(Timeout.InfiniteTimeSpan, _time, stopping);
+        }
+
         Seat.ThrowIfLost();
         if (Seat.WhyDiverged is { } diverged)
         {
@@ -149,6 +171,21 @@ internal sealed class MemberStation
         ];
     }
 
+    /// <summary>
+    /// A node that has lost its disk and has no peers to ask forms a cluster alone. Its former cluster calls it soon,
+    /// so it waits for that before it takes its first command. It is unfit from this call on, until the task ends.
+    /// </summary>
+    public async Task ListenAsync(IMemberAccess raft, CancellationToken stopping)
+    {
+        if (Lone.Standing == Standing.NotAlone || raft.HasCommands || !Member.IsAddress(Identity.Address)
+            || ServesWhile(RejectReason.Undecided))
+            return;
+
+        _isListening = true;
+        await Task.Delay(ListeningTime, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _isListening = false;
+    }
+
     /// <summary>Warns if the list of peers was changed in the hope that this adds nodes.</summary>
     /// <param name="formed">The first membership, which this node already had when the process started.</param>
     /// <param name="current">The membership in force.</param>
@@ -186,11 +223,13 @@ internal sealed class MemberStation
         return _changes?.AnswerAsync(request, cancellationToken) ?? Task.FromResult(MemberReplies.NotLeader);
     }
 
+    public void CalledBeforeStart(ForeignCall call) => _callers.Note(call);
+
     public void CalledByOther(ForeignCall call)
     {
         // A node that has lost its disk takes its former cluster for strangers. It must not begin to do that cluster's
         // work a second time. A node that has data or other members has not just lost its disk.
-        if (!call.IsFromStranger || Lone.Standing == Standing.AloneAndEmpty)
+        if (!call.IsFromStranger || Lone.MayHaveLostDisk)
             _foreign.Note(call, isAlone: Lone.Standing != Standing.NotAlone);
     }
 
@@ -215,6 +254,17 @@ internal sealed class MemberStation
         }
     }
 
+    private Unfitness? FindUnfitness() =>
+        _foreign.Problem is { } second && !Lone.IsUndecided ? new(RejectReason.SecondCluster, second)
+        : Lone.WhyUndecided is { } undecided ? new(RejectReason.Undecided, undecided)
+        : _isListening ? Listening
+        : null;
+
+    /// <summary>A caller that has proved nothing must not be able to stop a locked node that has data.</summary>
+    private bool ServesWhile(RejectReason reason) => Identity.Rules.ServesWhile(reason)
+        || (reason == RejectReason.SecondCluster && Identity.Rules.IsLocked && !_options.IsGuarded
+            && !Lone.MayHaveLostDisk);
+
     private string? WhyExcluded() => (Exclusion, _options.Terms) switch
     {
         (Exclusion.Removed, var terms) =>
@@ -233,7 +283,7 @@ internal sealed class MemberStation
         if (Identity.PeerHosts.Count + _options.Join.Count > 0)
             Seat.TryNoteAsking();
 
-        var membership = await FindClusterAsync(stopping);
+        var membership = await _callers.RaceAsync(FindClusterAsync, stopping);
         if (membership.Find(Identity.Self) is null)
         {
             // Before the write, so that a single node learns as early as possible that it must keep its cluster.

@@ -28,6 +28,8 @@ internal sealed class NodeAccess(RaftNode node, IRaftTransport transport, long l
 
     public LogIndex LastIndex => node.Status.LastIndex;
 
+    public bool HasCommands => node.HasCommands;
+
     public long Epoch => Math.Max(leastEpoch, Membership.Epoch);
 
     /// <summary>Whether a majority of the voters has all committed entries, without counting the given one.</summary>
@@ -57,7 +59,7 @@ internal sealed class NodeAccess(RaftNode node, IRaftTransport transport, long l
     public LogIndex AcknowledgedBy(Member member) => AcknowledgedBy(node.Status, member);
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
-        node.ReadBarrierAsync(cancellationToken);
+        node.CatchUpAsync(cancellationToken);
 
     public Task<ChangeOutcome> AddLearnerAsync(Member member, CancellationToken cancellationToken) =>
         node.AddLearnerAsync(member, cancellationToken: cancellationToken);

@@ -84,6 +84,9 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     /// <summary>Set before the first answer.</summary>
     public LoneNode? Lone { get; set; }
 
+    /// <summary>Set before the first answer.</summary>
+    public Fitness? Fitness { get; set; }
+
     public IdentifyReply Reply()
     {
         var reply = new IdentifyReply
@@ -99,6 +102,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
             reply.Moving = origin.IsMoving;
         reply.FoundHosts.AddRange(Addresses.FoundHosts);
         var raft = _raft;
+        reply.KnowsLeader = raft is not null && raft.Leader != NodeId.None;
         if (raft?.LastCommitted is var (index, committed))
         {
             reply.CommittedMembership = UnsafeByteOperations.UnsafeWrap(committed.Encode());
@@ -113,7 +117,12 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
 
         // Read last: a node that has just formed its cluster alone must not show that cluster without its standing.
         if (Lone is { } lone)
-            (reply.IsUndecided, reply.Standing) = (lone.WhyUndecided is not null, lone.Standing);
+        {
+            var isUnfit = lone.WhyUndecided is not null || Fitness?.AgainstReads is not null;
+            reply.Standing = lone.Standing;
+            reply.IsUndecided = isUnfit && reply.Standing != Standing.NotAlone;
+        }
+
         return reply;
     }
 }

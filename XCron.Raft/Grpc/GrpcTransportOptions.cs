@@ -89,6 +89,9 @@ public sealed class GrpcTransportOptions
     /// <summary>Is told of each stream that a node of another cluster tries to open. Must not block.</summary>
     internal Action<ForeignCall>? CalledByOther { get; init; }
 
+    /// <summary>Is told of each stream that a node tries to open while this one does not run. Must not block.</summary>
+    internal Action<ForeignCall>? CalledBeforeStart { get; init; }
+
     /// <summary>
     /// Is told the id and the IP address of a caller that does not answer at its node's address, about once a second.
     /// Must not block.

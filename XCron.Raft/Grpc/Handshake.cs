@@ -90,9 +90,9 @@ internal static class Handshake
     /// Returns the call if it comes from another cluster that has a member at this node. A node without a secret
     /// does not compare the caller's.
     /// </summary>
-    public static ForeignCall? ForeignCallOf(Hello? hello, IRaftTransportHost host, SharedSecrets secrets)
+    public static ForeignCall? ForeignCallOf(Hello? hello, Guid ownCluster, SharedSecrets secrets)
     {
-        var isForeign = hello is { ClusterId.Length: 16 } && new Guid(hello.ClusterId.Span) != host.ClusterId
+        var isForeign = hello is { ClusterId.Length: 16 } && new Guid(hello.ClusterId.Span) != ownCluster
             && (secrets.Presented.Length == 0 || secrets.Match(hello.SharedSecret) is not null)
             && hello.Seat.Length > 0;
         return isForeign ? new(new Guid(hello!.ClusterId.Span), hello.Address, hello.Seat) : null;

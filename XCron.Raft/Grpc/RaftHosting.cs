@@ -62,7 +62,7 @@ public static class RaftHosting
         IServiceProvider provider, RaftDirectory directory, RaftOptions? options, IStateMachine stateMachine) =>
         Task.Run(() => RaftNode.StartNodeAsync(
             directory, options ?? new(), stateMachine, provider.GetRequiredService<GrpcRaftTransport>(),
-            LoggerOf(provider), ensuresEmptyState: true, CancellationToken.None)).GetAwaiter().GetResult();
+            LoggerOf(provider), new(), ensuresEmptyState: true, CancellationToken.None)).GetAwaiter().GetResult();
 #pragma warning restore RS0030
 
     private static ILogger LoggerOf(IServiceProvider provider) =>

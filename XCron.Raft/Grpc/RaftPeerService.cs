@@ -156,7 +156,11 @@ internal sealed class RaftPeerService(
     private async ValueTask<(IRaftTransportHost Host, string Secret)> AdmitAsync(
         Hello? hello, NodeId to, ServerCallContext context)
     {
-        var host = hostOrNone() ?? throw NotRunning();
+        if (hostOrNone() is not { } host)
+        {
+            await NoteEarlyCallAsync(hello, context).ConfigureAwait(false);
+            throw NotRunning();
+        }
 
         // The handshake refuses a node from before a recovery, and that stops it. Its address may be unknown by now,
         // but with another refusal it could go on as a second cluster.
@@ -173,9 +177,27 @@ internal sealed class RaftPeerService(
         {
             if (_logged.IsNews(refusal.Status.Detail))
                 RaftTrace.PeerRefused(logger, context.Peer, refusal.Status.Detail);
-            if (Handshake.ForeignCallOf(hello, host, options.Secrets) is { } call)
+            if (Handshake.ForeignCallOf(hello, host.ClusterId, options.Secrets) is { } call)
                 options.CalledByOther?.Invoke(call);
             throw;
+        }
+    }
+
+    /// <summary>A node that looks for its cluster can learn of it from this call.</summary>
+    private async ValueTask NoteEarlyCallAsync(Hello? hello, ServerCallContext context)
+    {
+        if (options.CalledBeforeStart is not { } note
+            || Handshake.ForeignCallOf(hello, Guid.Empty, options.Secrets) is not { } call)
+            return;
+
+        try
+        {
+            await gate.CheckAsync(context).ConfigureAwait(false);
+            note(call);
+        }
+        catch (RpcException)
+        {
+            note(call with { IsFromStranger = true });
         }
     }
 
@@ -185,7 +207,7 @@ internal sealed class RaftPeerService(
         {
             await gate.CheckAsync(context).ConfigureAwait(false);
         }
-        catch (RpcException) when (Handshake.ForeignCallOf(hello, host, options.Secrets) is { } call)
+        catch (RpcException) when (Handshake.ForeignCallOf(hello, host.ClusterId, options.Secrets) is { } call)
         {
             options.CalledByOther?.Invoke(call with { IsFromStranger = true });
             throw;

@@ -12,7 +12,7 @@ internal static class NodeGauges
     ];
 
     /// <returns>Dispose it when the node has stopped.</returns>
-    public static Meter Observe(Func<RaftStatus> status)
+    public static Meter Observe(Func<RaftStatus> status, Func<TimeSpan> snapshotAge)
     {
         var meter = new Meter("XCron.Raft");
         Gauge("xcron.raft.term", "{term}", "The current term.", now => now.Term.Value);
@@ -23,6 +23,9 @@ internal static class NodeGauges
         Gauge("xcron.raft.applied_index", "{entry}", "The last entry applied here.", now => now.Applied.Value);
         Gauge("xcron.raft.last_index", "{entry}", "The last entry of this node's log.", now => now.LastIndex.Value);
         Gauge("xcron.raft.log.size", "By", "Size of the log on disk.", now => now.LogBytes);
+        meter.CreateObservableGauge(
+            "xcron.raft.snapshot.age", () => snapshotAge().TotalSeconds, "s",
+            "Time since this node last wrote or received a snapshot, or since its start.");
         meter.CreateObservableGauge(
             "xcron.raft.role", () => RolesOf(status()), "{node}", "1 for the role this node is in, 0 for others.");
         meter.CreateObservableGauge(

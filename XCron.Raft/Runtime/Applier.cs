@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace XCron.Raft.Runtime;
 
@@ -35,6 +37,9 @@ internal sealed class Applier : Station<ApplierJob>
     // as committed: a wrong state must not be able to commit entries.
     private LogIndex _kept;
 
+    // Written by the applier, read by requests.
+    private volatile bool _hasCommands;
+
     public Applier(
         IStateMachine stateMachine,
         AwaitedOutcomes outcomes,
@@ -51,10 +56,16 @@ internal sealed class Applier : Station<ApplierJob>
         _tell = tell;
         _applied = start?.Index ?? LogIndex.Zero;
         _appliedTerm = start?.Term ?? default;
+        _hasCommands = start is not null;
         _persistent = stateMachine as IPersistentStateMachine;
         _digest = VersionFilter.DigestOf(stateMachine);
         _snapshots.NotBefore = _kept = _persistent?.Applied ?? LogIndex.Zero;
     }
+
+    public ILogger Logger { get; init; } = NullLogger.Instance;
+
+    /// <summary>Whether the state has got any command or snapshot. Thread-safe.</summary>
+    public bool HasCommands => _hasCommands;
 
     /// <summary>The restore in progress, or a completed task. Read it when the thread has ended.</summary>
     public Task Restoring => _restoring ?? Task.CompletedTask;
@@ -157,6 +168,8 @@ internal sealed class Applier : Station<ApplierJob>
         for (var i = skip; i < entries.Length; i++)
         {
             _snapshots.Count(entries[i]);
+            if (!_hasCommands && entries[i].Kind == EntryKind.Command)
+                _hasCommands = true;
             if (entries[i].Kind == EntryKind.Command && entries[i].Index > _kept)
                 _commands.Add(entries[i]);
             else if (entries[i].Kind != EntryKind.Command && entries[i].Index == _kept)
@@ -179,7 +192,7 @@ internal sealed class Applier : Station<ApplierJob>
         var commands = CollectionsMarshal.AsSpan(_commands);
         var results = _results.AsSpan(0, commands.Length);
         results.Clear();
-        _stateMachine.Apply(commands, results);
+        CallStateMachine(commands, results);
         if (_persistent?.Applied is { } stored && stored != commands[^1].Index)
         {
             throw new InvalidOperationException(
@@ -194,6 +207,23 @@ internal sealed class Applier : Station<ApplierJob>
             _proposals[i]?.Complete(new ProposeOutcome.Applied(commands[i].Index, commands[i].Term, results[i]));
         _proposals.Clear();
         _commands.Clear();
+    }
+
+    private void CallStateMachine(ReadOnlySpan<LogEntry> commands, Span<ApplyResult> results)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        try
+        {
+            _stateMachine.Apply(commands, results);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            var (first, last) = (commands[0], commands[^1]);
+            RaftTrace.ApplyFailed(Logger, first.Index.Value, first.Term.Value, last.Index.Value, last.Term.Value);
+            throw;
+        }
+
+        RaftMetrics.ApplySeconds.Record(TimeProvider.System.GetElapsedTime(began).TotalSeconds);
     }
 
     private void CompleteReaders()
@@ -245,6 +275,7 @@ internal sealed class Applier : Station<ApplierJob>
             return false;
         }
 
+        _hasCommands = true;
         _applied = mark.Index;
         _appliedTerm = mark.Term;
         _snapshots.NotBefore = _kept = LogIndex.Zero;

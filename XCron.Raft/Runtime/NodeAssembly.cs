@@ -80,9 +80,16 @@ internal sealed class NodeAssembly : IRaftTransportHost
             stateMachine,
             outcomes,
             trigger,
-            mark => RestorePulledAsync(store, stateMachine, mark, keeper.Stopping),
+            mark =>
+            {
+                keeper.NoteNew();
+                return RestorePulledAsync(store, stateMachine, mark, keeper.Stopping);
+            },
             node.Report,
-            snapshot);
+            snapshot)
+        {
+            Logger = logger,
+        };
         keeper.TellApplier = applier.TryPost;
         var log = OpenLog(disk, identity, options, snapshot, applier, store.Damaged);
         foreach (var damage in store.Damaged)

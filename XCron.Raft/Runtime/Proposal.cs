@@ -13,6 +13,9 @@ internal sealed class Proposal : NodeInput, IValueTaskSource<ProposeOutcome>
     private readonly ProposalPool _pool;
     private ManualResetValueTaskSourceCore<ProposeOutcome> _completion;
 
+    // The timestamp of the proposal, or 0 if nobody listens to the metric.
+    private long _began;
+
     internal Proposal(ProposalPool pool)
     {
         _pool = pool;
@@ -43,14 +46,23 @@ internal sealed class Proposal : NodeInput, IValueTaskSource<ProposeOutcome>
         Payload = copy;
         Urgency = urgency;
         StartMs = nowMs;
+        _began = RaftMetrics.ProposalSeconds.Enabled ? TimeProvider.System.GetTimestamp() : 0;
     }
 
     /// <summary>Called exactly once for each proposal.</summary>
-    public void Complete(ProposeOutcome outcome) => _completion.SetResult(outcome);
+    public void Complete(ProposeOutcome outcome)
+    {
+        if (outcome is ProposeOutcome.Unknown)
+            RaftMetrics.ProposalsUnknown.Add(1);
+        _completion.SetResult(outcome);
+    }
 
     ProposeOutcome IValueTaskSource<ProposeOutcome>.GetResult(short token)
     {
+        // Measured here, so that the proposer pays for it and not the applier.
         var outcome = _completion.GetResult(token);
+        if (_began != 0 && outcome is ProposeOutcome.Applied)
+            RaftMetrics.ProposalSeconds.Record(TimeProvider.System.GetElapsedTime(_began).TotalSeconds);
         Payload = default;
         _completion.Reset();
         _pool.Return(this);

@@ -46,6 +46,15 @@ internal static partial class RaftTrace
     [LoggerMessage(12, LogLevel.Critical, "The node stops, because it can no longer trust its state")]
     public static partial void NodeFailed(ILogger logger, Exception failure);
 
+    [LoggerMessage(26, LogLevel.Error, "This node does not serve: {Why}")]
+    public static partial void Unfit(ILogger logger, string why);
+
+    [LoggerMessage(
+        27, LogLevel.Critical,
+        "The state machine has failed to apply the commands from index {First} (term {FirstTerm}) to index {Last} "
+        + "(term {LastTerm}). Each start applies them again")]
+    public static partial void ApplyFailed(ILogger logger, long first, long firstTerm, long last, long lastTerm);
+
     [LoggerMessage(59, LogLevel.Critical, "The node stops. {Why}")]
     public static partial void LogDoesNotFit(ILogger logger, string why);
 
@@ -185,7 +194,7 @@ internal static class RaftMetrics
     private static readonly Meter Meter = new("XCron.Raft");
 
     // A flush takes less than a millisecond on a good disk and seconds on a bad one.
-    private static readonly InstrumentAdvice<double> FlushBuckets = new()
+    private static readonly InstrumentAdvice<double> SecondsBuckets = new()
     {
         HistogramBucketBoundaries =
             [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],
@@ -197,10 +206,23 @@ internal static class RaftMetrics
     };
 
     public static readonly Histogram<double> FlushSeconds = Meter.CreateHistogram(
-        "xcron.raft.fsync.duration", "s", "Time to write and fdatasync a batch of the log.", null, FlushBuckets);
+        "xcron.raft.fsync.duration", "s", "Time to write and fdatasync a batch of the log.", null, SecondsBuckets);
 
     public static readonly Histogram<long> ApplyBatch = Meter.CreateHistogram(
         "xcron.raft.apply.batch", "{entry}", "Commands applied in one batch.", null, BatchBuckets);
+
+    public static readonly Histogram<double> ApplySeconds = Meter.CreateHistogram(
+        "xcron.raft.apply.duration", "s", "Time that the state machine takes for a batch.", null, SecondsBuckets);
+
+    public static readonly Histogram<double> ProposalSeconds = Meter.CreateHistogram(
+        "xcron.raft.proposal.duration", "s", "Time from a proposal until this node has applied it.", null,
+        SecondsBuckets);
+
+    public static readonly Counter<long> ProposalsUnknown = Meter.CreateCounter<long>(
+        "xcron.raft.proposals.unknown", "{proposal}", "Proposals that ended without a known outcome.");
+
+    public static readonly Counter<long> SnapshotFailures = Meter.CreateCounter<long>(
+        "xcron.raft.snapshot.failures", "{snapshot}", "Snapshots that could not be written.");
 
     public static readonly Counter<long> ProposalsRejected = Meter.CreateCounter<long>(
         "xcron.raft.proposals.rejected", "{proposal}", "Proposals that were rejected before they were appended.");

@@ -17,11 +17,19 @@ internal sealed class SnapshotKeeper(
     // Whether the last snapshot failed. There is only one at a time.
     private bool _hasFailed;
 
+    // When the newest snapshot was written or received. Read by the metrics.
+    private long _newestAt = time.GetTimestamp();
+
     /// <summary>Set once, before the first view. The applier and this object refer to each other.</summary>
     public Func<ApplierJob, bool> TellApplier { get; set; } = static _ => false;
 
     /// <summary>Cancelled by <see cref="Stop"/>.</summary>
     public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>The age of the newest snapshot, but at most that of this node's start.</summary>
+    public TimeSpan Age => time.GetElapsedTime(Volatile.Read(ref _newestAt)); // pairs with NoteNew
+
+    public void NoteNew() => Volatile.Write(ref _newestAt, time.GetTimestamp()); // pairs with Age
 
     public void Write(SnapshotMark mark, ISnapshotView view) => inBackground(() => WriteAsync(mark, view));
 
@@ -66,6 +74,7 @@ internal sealed class SnapshotKeeper(
             }
 
             written = mark;
+            NoteNew();
             store.DeleteAllButNewestTwo();
             tell(new NodeInput.SnapshotTaken(mark));
             RaftTrace.SnapshotTaken(logger, mark.Index.Value);
@@ -77,6 +86,7 @@ internal sealed class SnapshotKeeper(
         catch (IOException failure)
         {
             // The log still has all entries, and the next trigger tries again. Only the first failure is logged.
+            RaftMetrics.SnapshotFailures.Add(1);
             if (!_hasFailed)
                 RaftTrace.SnapshotFailed(logger, mark.Index.Value, failure.Message);
         }

@@ -6,9 +6,17 @@ namespace XCron.Raft.Testing;
 /// <param name="Description">From <see cref="TestCluster{TState}.Describe"/>, or null if that was not set.</param>
 internal sealed record CapturedState(byte[] Snapshot, uint Version, string? Description)
 {
+    /// <summary>Null unless the state is an <see cref="IDigestStateMachine"/>.</summary>
+    public ulong? Digest { get; init; }
+
     private string Text => (Version > 0 ? $"version {Version}, " : "") + (Description ?? Content.TextOf(Snapshot));
 
-    public bool IsLike(CapturedState other) => Version == other.Version && Description == other.Description
+    public bool IsLike(CapturedState other) => HasContentOf(other) && HasDigestOf(other);
+
+    /// <summary>Nodes compare digests only if both have one.</summary>
+    public bool HasDigestOf(CapturedState other) => Digest is null || other.Digest is null || Digest == other.Digest;
+
+    public bool HasContentOf(CapturedState other) => Version == other.Version && Description == other.Description
         && (Description is not null || Content.AreAlike(Snapshot, other.Snapshot));
 
     /// <summary>Two lines for a message.</summary>

@@ -140,7 +140,10 @@ internal class Replica<TState> : IVersionedStateMachine
             using var content = new MemoryStream();
             using (var view = Capture())
                 await view.WriteAsync(new BorrowedStream(content), CancellationToken.None).ConfigureAwait(false);
-            return new CapturedState(content.ToArray(), Version, _describe(State));
+            return new CapturedState(content.ToArray(), Version, _describe(State))
+            {
+                Digest = (State as IDigestStateMachine)?.ComputeDigest(),
+            };
         }
         catch (Exception failure)
         {

@@ -57,6 +57,11 @@ internal sealed class ReplicaCheck<TState>(Replica<TState>[] replicas, SpareRepl
         : "The replicas cannot be compared: Describe returned two different texts for a state that has not changed. "
             + "It must return a text that is equal for equal states.";
 
+    private static string OtherDigest(Replica<TState> replica, CapturedState expected, CapturedState actual) =>
+        $"Equal states have different digests: {replica.Name} has {actual.Digest:x16} instead of "
+        + $"{expected.Digest:x16}. A real node would stop as diverged. ComputeDigest must depend only on the state. If "
+        + "you keep the digest up to date in Apply, RestoreAsync must rebuild it.";
+
     private async Task<Replica<TState>> EmptyAsync(string name)
     {
         var replica = await spares.EmptyAsync(name).ConfigureAwait(false);
@@ -92,6 +97,10 @@ internal sealed class ReplicaCheck<TState>(Replica<TState>[] replicas, SpareRepl
     /// <summary>An older release may write the same state differently, so the newest one writes it again.</summary>
     private async Task CompareAsync(Replica<TState> replica, CapturedState actual, CapturedState expected)
     {
+        // The copy would not show this, because it computes its own digest.
+        if (actual.HasContentOf(expected))
+            throw new InvalidOperationException(OtherDigest(replica, expected, actual));
+
         var copy = await EmptyAsync(replica.Name).ConfigureAwait(false);
         await copy.RestoreAsync(actual).ConfigureAwait(false);
         var fault = $"The replicas differ: after command {replica.Position}, the state of {replica.Name} is not that "
@@ -144,11 +153,13 @@ internal sealed class ReplicaCheck<TState>(Replica<TState>[] replicas, SpareRepl
         var actual = await replica.CaptureAsync().ConfigureAwait(false);
         if (actual.IsLike(expected))
             return;
+        if (actual.HasContentOf(expected))
+            throw new InvalidOperationException(OtherDigest(replica, expected, actual));
 
         // Snapshots say nothing if they differ for a state that has not changed, as with a time or a nonce in them.
         var (resting, before) = _resting ?? (replica, actual);
         var again = await resting.CaptureAsync().ConfigureAwait(false);
-        if (!again.IsLike(before))
+        if (!again.HasContentOf(before))
             throw new InvalidOperationException(CannotCompare(again) + before.Contrast(again));
 
         throw new InvalidOperationException(fault + expected.Contrast(actual) + (actual.Description is null

@@ -40,8 +40,8 @@ internal static class WriteOutcome
 
     private static ApiError Of(RejectReason reason) => reason switch
     {
-        RejectReason.NoLeader => NoLeader,
-        RejectReason.Stopping => Stopping,
+        RejectReason.NoLeader or RejectReason.RestoreUnfinished => NoLeader,
+        RejectReason.Stopping or RejectReason.DirectoryGone => Stopping,
         RejectReason.Overloaded => Overloaded,
         RejectReason.TooLarge => TooLarge,
         RejectReason.DiskFull => DiskFull,

@@ -52,6 +52,11 @@ internal sealed class MemberRules(
     public static Protection? ProtectionOf(NodeDescription? node) =>
         node is { Details.Length: > 0 } ? (Protection)node.Details.Span[0] : null;
 
+    /// <summary>
+    /// The tasks of a node must still run, and a backup must be able to read them. The API refuses what would do harm.
+    /// </summary>
+    public override bool ServesWhile(RejectReason reason) => reason != RejectReason.RestoreUnfinished;
+
     public override bool Trusts(IPAddress address) => trust.IsInTrustedNetwork(address);
 
     public override void Judged(IPAddress address, bool isTrusted) => trust.Note(address, isTrusted);

@@ -203,10 +203,10 @@ internal sealed class SeatStoryTests
         Until(() => copy.Process?.Raft is not null);
     }
 
-    [TestCase(false, false, ExpectedResult = false)]
-    [TestCase(false, true, ExpectedResult = true)]
-    [TestCase(true, true, ExpectedResult = false)]
-    public bool A_first_node_with_an_empty_disk_says_that_it_is_a_second_cluster(bool isGuarded, bool hasData)
+    [TestCase(false, false)]
+    [TestCase(false, true)]
+    [TestCase(true, true)]
+    public void A_first_node_with_an_empty_disk_says_that_it_is_a_second_cluster(bool isGuarded, bool hasData)
     {
         var machines = Form(new SeatPlan { Seed = 1, Grows = true, IsGuarded = isGuarded });
         var (first, others) = (machines[0], machines[1..]);
@@ -219,12 +219,11 @@ internal sealed class SeatStoryTests
 
         World.Heal();
         Until(() => first.Process!.Station.WhySecondCluster is not null);
-        var wasReady = first.IsReady;
+        Assert.That(first.IsReady, Is.False);
 
         Array.ForEach(others, static other => other.Kill());
         Assert.That(World.GoOnUntil(() => first.Process!.Station.WhySecondCluster is null, 59_000), Is.False);
         Until(() => first is { IsReady: true, Process.Station.WhySecondCluster: null });
-        return wasReady;
     }
 
     [Test]

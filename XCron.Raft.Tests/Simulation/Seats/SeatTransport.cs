@@ -173,7 +173,7 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
         }
         catch (RpcException)
         {
-            if (Handshake.ForeignCallOf(hello, host, new()) is { } call)
+            if (Handshake.ForeignCallOf(hello, host.ClusterId, new()) is { } call)
                 there.Station.CalledByOther(call);
             world.Witness.Refused(self, hello.Seat, there);
             return null;

@@ -61,10 +61,8 @@ internal sealed class SeatWitness(SeatWorld world)
 
         Count(SeatEvent.SecondClusterNoticed);
         Require(called.Station.WhySecondCluster is not null, $"{seat} is a second cluster in silence");
-        var mustRefuse = called.Station.Lone.Standing == XCron.Raft.Cluster.Wire.Standing.AloneAndEmpty
-            || (world.Plan.IsGuarded && called.Raft!.Membership.Members.Length == 1);
         Require(
-            !mustRefuse || (called.Station.Lone.WhyUndecided is not null && called.WhyNotReady is not null),
+            called.Station.Fitness.AgainstProposals is not null && called.WhyNotReady is not null,
             $"{seat} is a second cluster and takes data");
     }
 
