@@ -8,7 +8,6 @@ using XCron.Raft.Cluster.Wire;
 using XCron.Raft.Grpc;
 using XCron.Raft.Hosting;
 using XCron.Raft.Runtime;
-using XCron.Raft.Storage;
 
 namespace XCron.Raft;
 
