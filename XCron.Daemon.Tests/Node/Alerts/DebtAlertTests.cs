@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Daemon.Text;

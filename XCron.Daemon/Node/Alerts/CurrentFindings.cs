@@ -1,6 +1,5 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 

@@ -4,7 +4,6 @@ using SQLitePCL;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.History;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.History;
 

@@ -1,7 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
