@@ -138,6 +138,12 @@ internal sealed class OpenApiTests
             "post",
             "name! weekdays off on through holiday_cn dry_run note",
             [1040, 1041, 1050, 1051, 1052]),
+        (
+            "readHolidays",
+            "post",
+            "files! calendar from through encoding " + Within("files", "name! content! choices")
+                + Within("calendar", "name! weekdays off on through").TrimEnd(),
+            [1041]),
         ("deleteCalendar", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listCalendars", "get", "consistency", [1050]),
         ("queryTask", "get", "task_id name consistency", [1030, 1050]),

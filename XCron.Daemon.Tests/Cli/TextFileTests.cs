@@ -1,5 +1,5 @@
 using XCron.Daemon.Cli;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Tests.Cli;
 
@@ -20,8 +20,8 @@ internal sealed class TextFileTests
     [TestCase("B0E0 0A 0A B0", "gbk", "f:3: has another encoding than gb2312")]
     [TestCase("6100 6200", null, "f: is not text")]
     public void Invalid_bytes_are_refused_with_their_line(string hex, string? encoding, string error) =>
-        Assert.That(() => Decode(hex, encoding), Throws.InstanceOf<CommandException>().With.Message.StartWith(error));
+        Assert.That(() => Decode(hex, encoding), Throws.InstanceOf<BadFileException>().With.Message.StartWith(error));
 
     private static string Decode(string hex, string? encoding) =>
-        TextFile.Decode("f", Convert.FromHexString(hex.Replace(" ", "")), new LegacyEncoding(encoding));
+        FileText.Decode("f", Convert.FromHexString(hex.Replace(" ", "")), new LegacyEncoding(encoding));
 }

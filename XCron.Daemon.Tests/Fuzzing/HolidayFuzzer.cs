@@ -1,5 +1,6 @@
 using System.Text;
 using XCron.Daemon.Cli.Calendars;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Tests.Fuzzing;
 

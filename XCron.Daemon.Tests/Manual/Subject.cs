@@ -15,7 +15,7 @@ internal sealed record Subject(string Page, string Title, params string[] Calls)
             "reportRun", "cancelRun", "retryRun", "dismissRun", "runFailed", "backfill"),
         new(
             "queues.md", "Queues and calendars",
-            "setQueue", "deleteQueue", "listQueues", "setCalendar", "deleteCalendar", "listCalendars"),
+            "setQueue", "deleteQueue", "listQueues", "setCalendar", "readHolidays", "deleteCalendar", "listCalendars"),
         new(
             "overviews.md", "Past and coming runs",
             "listHistory", "listChanges", "listFamilies", "listUpcoming", "previewSchedule", "timeline"),

@@ -76,6 +76,7 @@ internal sealed class MarkedRequests(string host)
         ],
         "cancelRun" => [$$"""{"run_id":"{{jobs[1].RunId}}"}"""],
         "setQueue" or "deleteQueue" or "setCalendar" or "deleteCalendar" => ["""{"name":"spare"}"""],
+        "readHolidays" => ["""{"files":[{"name":"days.txt","content":"MjA5Ny0xMC0wMQ=="}]}"""],
         "addPeer" or "removePeer" or "drainPeer" or "transferLeader" => [$$"""{"host":"{{self}}"}"""],
         "acceptLoss" => ["""{"cluster":"0123abcd"}"""],
         "testCallback" =>

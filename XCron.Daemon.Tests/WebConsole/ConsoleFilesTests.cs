@@ -24,9 +24,10 @@ internal sealed partial class ConsoleFilesTests
             "parts/task-sections.js", "parts/task-values.js", "texts/edit.js",
         ],
         [
-            "pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-effect.js", "parts/calendar-files.js",
-            "texts/calendars.js",
+            "pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-effect.js", "parts/holiday-files.js",
+            "pages/calendars.css", "texts/calendars.js",
         ],
+        ["core/refusals.js", "parts/new-key.js", "texts/refusals.js"],
         ["pages/queues.js", "pages/queues.css", "texts/queues.js"],
         ["parts/run-now.js", "texts/run-now.js"],
         ["pages/door.js", "parts/sign-in.js", "texts/door.js"],

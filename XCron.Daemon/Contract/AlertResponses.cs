@@ -9,6 +9,9 @@ internal sealed record AlertListResponse
     [Description("The addresses to which alerts are sent, without secrets.")]
     public required IEnumerable<string> Addresses { get; init; }
 
+    [Description("Changes when an address changes, also in its secret part. It differs between nodes and restarts.")]
+    public required string Revision { get; init; }
+
     [Description("The current incidents, newest first.")]
     public required IEnumerable<IncidentResponse> Incidents { get; init; }
 

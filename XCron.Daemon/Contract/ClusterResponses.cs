@@ -184,4 +184,7 @@ internal sealed record WhoAmIResponse
 
     [Description("The id of the cluster. Missing until the node has found its cluster.")]
     public string? ClusterId { get; init; }
+
+    [Description("Why this node does not know the state of its cluster: no_majority or removed. Missing if it does.")]
+    public string? CutOff { get; init; }
 }

@@ -110,6 +110,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(DismissResponse))]
 [JsonSerializable(typeof(Envelope))]
 [JsonSerializable(typeof(HistoryResponse))]
+[JsonSerializable(typeof(HolidaysResponse))]
 [JsonSerializable(typeof(ImportResponse))]
 [JsonSerializable(typeof(JournalResponse))]
 [JsonSerializable(typeof(MemberChangeResponse))]

@@ -73,6 +73,11 @@ internal sealed class ClusterView(
 
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
+    /// <summary>An election ends before the lease of this node does, so it does not count.</summary>
+    public string? CutOff => raft.Exclusion == Exclusion.Removed ? "removed"
+        : !IsUpToDate && raft.Status?.Leader == NodeId.None ? "no_majority"
+        : null;
+
     /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
     private TimeProvider Clock => around.Clock;
 

@@ -2,10 +2,10 @@
 
 import { key, may, NodeGone, person, signIn } from './core/api.js';
 import { h } from './core/elements.js';
-import { language, otherLanguage, switchLanguage, text, time } from './core/language.js';
+import { language, otherLanguage, switchLanguage, text, textOf, time } from './core/language.js';
 import { connection, follow, pause } from './core/live.js';
 import { drawMenu } from './core/menu.js';
-import { drawNotices } from './core/notices.js';
+import { drawNotices, sayFailure } from './core/notices.js';
 import { ownPath, prefix } from './core/paths.js';
 import { reloadAfter, start } from './core/router.js';
 import { showInZone } from './core/zones.js';
@@ -39,6 +39,7 @@ const Others = /** @type {const} */ (['services', 'changes', 'queues', 'calendar
 const Searched = /** @type {const} */ ([...Front, 'failures', ...Others]);
 
 /** @typedef {typeof Searched[number]} PageName */
+/** @typedef {import('./core/router.js').Page} Page */
 
 /** @param {string} path */
 const routeOf = path => Routes.find(route => route.path.test(path));
@@ -74,14 +75,14 @@ function search() {
 const drawSearch = () => h('button', { class: 'find', onclick: search, 'aria-keyshortcuts': 'Control+K Meta+K' },
   words.search, h('kbd', { class: 'wide-only', 'aria-hidden': 'true' }, SearchKey));
 
-/** @param {import('./core/router.js').Page} page */
+/** @param {Page} page */
 const translate = page => reloadAfter(async () => {
   const address = await page.translation?.();
   if (address) history.replaceState(null, '', prefix + address);
   switchLanguage();
 });
 
-/** @param {import('./core/router.js').Page} page */
+/** @param {Page} page */
 function drawNavigation(page) {
   const inMenu = Others.find(name => name === currentLink());
   const showsTimes = isSignedIn && currentLink() !== 'manual';
@@ -101,15 +102,30 @@ function drawNavigation(page) {
     showsTimes && drawZone());
 }
 
-/** @param {import('./core/router.js').Page} page */
+const signInAgain = () => import('./parts/new-key.js').then(part => part.askForKey()).catch(sayFailure);
+
+/** Why the data of the page may be out of date. The node's state counts first. @param {Page} page */
+function whyOldOf(page) {
+  if (connection.isGone) return [text.gone, time(connection.heard)];
+  if (connection.isLockedOut) {
+    return [words.lockedOut, ' ', h('button', { class: 'plain', onclick: signInAgain }, words.signIn)];
+  }
+  if (connection.cutOff) return textOf(words.cutOff, connection.cutOff);
+  return page.old && [text.old, time(page.renewedAt ?? connection.heard), page.old.reason && ` · ${page.old.reason}`];
+}
+
+/** @param {Page} page */
 function drawFrame(page) {
   showInZone(page.zone?.());
-  const whyOld = connection.isGone ? [text.gone, time(connection.heard)]
-    : page.old && [text.old, time(page.renewedAt ?? connection.heard), page.old.reason && ` · ${page.old.reason}`];
+  const whyOld = whyOldOf(page);
+
+  // Without a majority, the node still knows which members it reaches, and has its manual.
+  const knowsPage = currentLink() === 'manual'
+    || currentLink() === 'cluster' && connection.cutOff === 'no_majority' && !connection.isGone && !page.old;
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
     drawNavigation(page),
-    h('main', { id: 'main', tabindex: -1, class: Boolean(whyOld) && 'old' }, page.draw()),
+    h('main', { id: 'main', tabindex: -1, class: Boolean(whyOld) && !knowsPage && 'old' }, page.draw()),
     !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
     Boolean(page.waits) && h('p', { key: 'waiting', class: 'slow-answer', role: 'status' }, text.loading),
     drawNotices(whyOld),
@@ -117,7 +133,10 @@ function drawFrame(page) {
 }
 
 /** Whether the API lets this reader in. It is asked again until it answers. @returns {Promise<boolean>} */
-const isAdmitted = () => signIn().then(() => true, failure => failure instanceof NodeGone && pause().then(isAdmitted));
+const isAdmitted = () => signIn().then(({ cut_off = '' }) => {
+  connection.cutOff = cut_off;
+  return true;
+}, failure => failure instanceof NodeGone && pause().then(isAdmitted));
 
 document.documentElement.lang = language;
 person.renew = () => import('./parts/sign-in.js').then(part => part.renew());

@@ -1,6 +1,7 @@
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Apply;
 using XCron.Daemon.Cli.Calendars;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Tests.Cli.Calendars;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Cli.Calendars;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Tests.Cli.Calendars;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using XCron.Daemon.Cli.Calendars;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Definitions.Files;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Tests.Cli.Calendars;
 
@@ -160,7 +160,7 @@ internal sealed class IcsFileTests
         {
             byte[] folded = [.. whole[..index], .. Encoding.UTF8.GetBytes(fold), .. whole[index..]];
             IcsComponent.MendFolds(folded);
-            Assert.That(DaysFileTests.Describe(new DaysFile(TextFile.Decode("f", folded))), Is.EqualTo("12-28+"));
+            Assert.That(DaysFileTests.Describe(new DaysFile(FileText.Decode("f", folded))), Is.EqualTo("12-28+"));
         }
     }
 

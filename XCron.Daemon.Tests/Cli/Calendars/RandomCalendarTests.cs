@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using XCron.Daemon.Cli.Calendars;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Tests.Cli.Calendars;
 

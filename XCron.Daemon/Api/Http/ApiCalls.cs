@@ -259,6 +259,15 @@ internal static class ApiCalls
             UsesTime = true,
         });
 
+    public static readonly ApiCall ReadHolidays = Declare(
+        new("/xcron/readHolidays", ApiRole.Write, "Reads files of holidays for a calendar, and stores nothing.")
+        {
+            Binding = Pipeline.Post(
+                HolidayRequest.Fields, static scope => new ReadHolidaysOperation(scope.LongCalls)),
+            ChangesNoTask = true,
+            Codes = [ApiCode.TooLarge],
+        });
+
     public static readonly ApiCall DeleteCalendar = Declare(
         new("/xcron/deleteCalendar", ApiRole.Write, "Deletes a calendar that has no tasks.")
         {
@@ -313,7 +322,7 @@ internal static class ApiCalls
                 ListUpcomingOperation.Parameters,
                 static scope => new ListUpcomingOperation(scope.State, scope.Parts.Settings)),
             ServesPrefix = true,
-            Codes = [ApiCode.BadType],
+            Codes = [ApiCode.BadType, ApiCode.NoLeader],
             UsesTime = true,
         });
 

@@ -4,6 +4,7 @@ using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Cli.Apply;
 
@@ -147,6 +148,6 @@ internal static class ApplyCommand
             cli.Terminal.Json(new JsonObject { ["errors"] = new JsonArray([.. items]) }.ToJsonString());
         }
 
-        return FileProblem.Report(cli.Terminal, errors.ConvertAll(error => error.In(path)));
+        return FileErrors.Report(cli.Terminal, errors.ConvertAll(error => error.In(path)));
     }
 }

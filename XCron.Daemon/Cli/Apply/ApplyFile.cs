@@ -5,6 +5,8 @@ using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Definitions.Files;
+using XCron.Daemon.Definitions.Holidays;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Apply;

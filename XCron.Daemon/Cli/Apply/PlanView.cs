@@ -1,7 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Cli.Apply;
 

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Apply;

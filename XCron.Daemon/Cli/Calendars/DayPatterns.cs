@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.IO.Enumeration;
+using XCron.Daemon.Definitions.Holidays;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;

@@ -1,4 +1,5 @@
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Cli.Calendars;
 
@@ -9,15 +10,11 @@ internal sealed class DayReview(Invocation cli, string path, DaysFile file)
     private const int MaxShownChars = 200;
     private const int MaxNamedSubjects = 10;
 
-    private readonly DayGroup[] _groups =
-        Array.FindAll(file.Groups, group => group.Rows.Any(row => file.Wants(row.Days)));
-
     public async Task ShowAndAskAsync()
     {
-        var undecided = _groups.Where(static group => group.Meaning == DayMeaning.Undecided)
+        var undecided = file.WantedGroups.Where(static group => group.Meaning == DayMeaning.Undecided)
             .ToLookup(SubjectOf, StringComparer.OrdinalIgnoreCase);
-        if (file.NeedsConfirmation || undecided.Count > 0
-            || _groups.Any(static group => group is { Mark: null, Text: not "" } or { Choice: not null }))
+        if (file.NeedsReview)
             Show();
         if (undecided.Count == 0)
             return;
@@ -51,7 +48,7 @@ internal sealed class DayReview(Invocation cli, string path, DaysFile file)
         Styled[][] lines =
         [
             [$"The days of {path}:"],
-            .. from one in _groups
+            .. from one in file.WantedGroups
             let kinds = string.Join(", ", one.Kinds)
             orderby one.Meaning, kinds
             select new Styled[]
@@ -68,8 +65,7 @@ internal sealed class DayReview(Invocation cli, string path, DaysFile file)
 
     private string DatesOf(IEnumerable<DayGroup> groups)
     {
-        DateOnly[] dates =
-            [.. groups.SelectMany(static one => one.Rows).SelectMany(file.WantedDates).Distinct().Order()];
+        var dates = file.DatesOf(groups);
         var shown = string.Join(", ", dates.Take(MaxShownDates).Select(static date => $"{date:O} {date:ddd}"));
         return dates.Length > MaxShownDates ? $"{shown} and {dates.Length - MaxShownDates} more" : shown;
     }

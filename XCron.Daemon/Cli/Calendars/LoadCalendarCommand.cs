@@ -2,13 +2,13 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.Unicode;
 using XCron.Daemon.Cli.Apply;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Schedules;
+using XCron.Daemon.Definitions.Files;
+using XCron.Daemon.Definitions.Holidays;
 
 namespace XCron.Daemon.Cli.Calendars;
 
@@ -63,7 +63,6 @@ internal static class LoadCalendarCommand
         var result = await SetAsync(cli, request, isDryRun: true);
         var change = ChangeOf(stored, result.Data);
         var differs = change.Fields.Count > 0;
-        WarnOfGaps(cli, result.Data);
         if (differs)
             await new PlanView(cli).ShowAsync(change);
         if (differs && !cli.IsDryRun)
@@ -81,10 +80,6 @@ internal static class LoadCalendarCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>
-    /// Returns the files in the order in which they are merged, where a later file wins. The years of holiday-cn are
-    /// sorted, because the file of 2027 can change days of December 2026. Lists and tables come last.
-    /// </summary>
     private static async Task<DaysFile[]> ReadFilesAsync(Invocation cli)
     {
         List<(string Path, DaysFile File)> read = [];
@@ -96,12 +91,7 @@ internal static class LoadCalendarCommand
         foreach (var path in cli.Get(FileNames)!)
         {
             var bytes = await TextFile.ReadBytesAsync(path, cli);
-            if (bytes.Length > DaysFile.MaxBytes)
-                throw CommandException.Usage($"{path}: is too large; must have at most {DaysFile.MaxBytes >> 20} MiB");
-            byte[] mended = [.. bytes];
-            IcsComponent.MendFolds(mended);
-            var text = TextFile.Decode(path, Utf8.IsValid(mended) ? mended : bytes, legacy);
-            read.Add((path, new DaysFile(text, from, through)));
+            read.Add((path, DaysFile.Of(path, bytes, legacy, from, through)));
         }
 
         ReportProblems(cli, read);
@@ -114,14 +104,7 @@ internal static class LoadCalendarCommand
         }
 
         ReportProblems(cli, read);
-
-        // Listed spans the dates of a file before --from and --through have cut them, and Days has those that are left.
-        if (files.TrueForAll(static file => file is { Days.Count: 0, Listed: not null }))
-            throw CommandException.Usage("--from and --through leave no dates; nothing was changed");
-        return
-        [
-            .. files.OrderBy(static file => (file.Format, file.Format == DaysFormat.HolidayCn ? file.Through : null)),
-        ];
+        return [.. files];
     }
 
     private static void ReportProblems(Invocation cli, List<(string Path, DaysFile File)> read)
@@ -129,13 +112,13 @@ internal static class LoadCalendarCommand
         List<string> errors = [];
         foreach (var (path, file) in read)
         {
-            errors.AddRange(file.Errors.OrderBy(static error => error.Line).Select(error => error.In(path)));
-            foreach (var warning in file.Warnings)
-                cli.Terminal.Warn(warning.Line == 0 ? $"{path} {warning.Message}" : warning.In(path));
+            errors.AddRange(file.ErrorsIn(path));
+            foreach (var warning in file.WarningsIn(path))
+                cli.Terminal.Warn(warning);
         }
 
         if (errors.Count > 0)
-            throw FileProblem.Report(cli.Terminal, errors);
+            throw FileErrors.Report(cli.Terminal, errors);
     }
 
     private static DateOnly? DateOf(Invocation cli, Option<string> option) => cli.Get(option) switch
@@ -151,64 +134,28 @@ internal static class LoadCalendarCommand
 
     private static JsonObject Merge(Invocation cli, CalendarResponse? stored, DaysFile[] files)
     {
-        var kept = cli.Get(Replace) ? null : stored;
-
-        // For each listed date: true for a day off, and false for an extra working day.
-        var isOff = (kept?.Off ?? []).Select(static date => (date, true))
-            .Concat((kept?.On ?? []).Select(static date => (date, false))).ToDictionary();
-        DateOnly[] keptDates = [.. isOff.Keys.Select(DateRanges.Parse)];
+        var kept = stored is null || cli.Get(Replace) ? LoadedDays.None : new(
+            stored.Off.Select(static date => (DateRanges.Parse(date), true))
+                .Concat(stored.On.Select(static date => (DateRanges.Parse(date), false))).ToDictionary(),
+            stored.Through is { } text ? DateRanges.Parse(text) : null);
         var weekdays = cli.Get(Weekdays)?.Split(',', StringSplitOptions.TrimEntries) ?? stored?.Weekdays;
-        var usual = (weekdays ?? CalendarJson.DefaultWeekdays)
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        foreach (var file in files)
-        {
-            foreach (var (date, off) in file.Days)
-            {
-                // A calendar lists only exceptions, so a working Monday or a free Sunday of a table needs no entry.
-                var isUsuallyOff = !usual.Contains(date.ToString("ddd", CultureInfo.InvariantCulture));
-                if (file.HasUsualDays && off == isUsuallyOff)
-                    isOff.Remove(CalendarJson.TextOf(date));
-                else
-                    isOff[CalendarJson.TextOf(date)] = off;
-            }
-        }
-
-        CheckYears([.. isOff.Keys.Select(DateRanges.Parse).Order()], keptDates);
-        DateOnly? keptEnd = kept?.Through is { } text ? DateRanges.Parse(text) : null;
-        var through = new CalendarEnd(files, keptDates, keptEnd, cli.Terminal).Decide(DateOf(cli, Through));
+        var days = kept.With(files, weekdays ?? CalendarJson.DefaultWeekdays, DateOf(cli, Through), cli.Terminal.Warn);
+        if (days.IsEndInferred)
+            cli.Terminal.Note($"By its dates, the calendar ends on {days.Through:O}. For another end, give --through.");
         return new JsonObject
         {
             ["name"] = cli.Get(Name),
             ["weekdays"] = weekdays is null ? null : ArrayOf(weekdays),
-            ["off"] = ArrayOf(isOff.Keys.Where(date => isOff[date])),
-            ["on"] = ArrayOf(isOff.Keys.Where(date => !isOff[date])),
-            ["through"] = through is { } end ? CalendarJson.TextOf(end) : null,
+            ["off"] = ArrayOf(days.Off),
+            ["on"] = ArrayOf(days.On),
+            ["through"] = days.Through is { } end ? CalendarJson.TextOf(end) : null,
         };
-    }
-
-    /// <summary>A node refuses this too, but it does not know the options that help.</summary>
-    private static void CheckYears(DateOnly[] dates, DateOnly[] keptDates)
-    {
-        if (dates is not [var first, .., var last] || last.Year - first.Year < WorkCalendar.MaxYears)
-            return;
-        throw CommandException.Usage(
-            $"the dates go from {first:O} to {last:O}; must be within {WorkCalendar.MaxYears} calendar years, so cut "
-            + "the files with --from and --through"
-            + (keptDates.Contains(first) || keptDates.Contains(last) ? ", or drop the old dates with --replace" : ""));
     }
 
     private static Task<ApiReply<CalendarResponse>> SetAsync(Invocation cli, JsonObject request, bool isDryRun)
     {
         request["dry_run"] = isDryRun;
         return cli.Api.SendAsync<CalendarResponse>(ApiRequest.Post("setCalendar", request, isRepeatable: true));
-    }
-
-    /// <summary>A forgotten file would make every holiday of its year a working day.</summary>
-    private static void WarnOfGaps(Invocation cli, CalendarResponse calendar)
-    {
-        int[] years = [.. calendar.Off.Select(static date => DateRanges.Parse(date).Year).Distinct().Order()];
-        foreach (var (year, next) in years.Zip(years.Skip(1)).Where(static pair => pair.Second > pair.First + 1))
-            cli.Terminal.Warn($"the calendar has no days off between {year} and {next}; is a file missing?");
     }
 
     private static ApplyChange ChangeOf(CalendarResponse? stored, CalendarResponse next)

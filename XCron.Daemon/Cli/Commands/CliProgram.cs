@@ -1,4 +1,5 @@
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -75,6 +76,11 @@ internal static class CliProgram
         {
             terminal.Error(shell.WithProgramName(error.Message), error.Details.Select(shell.WithProgramName));
             return error.Exit;
+        }
+        catch (BadFileException error)
+        {
+            terminal.Error(shell.WithProgramName(error.Message), []);
+            return ExitCode.Usage;
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

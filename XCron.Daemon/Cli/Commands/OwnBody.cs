@@ -1,6 +1,7 @@
 using System.CommandLine;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Cli.Commands;
 

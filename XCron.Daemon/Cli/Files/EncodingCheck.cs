@@ -1,3 +1,5 @@
+using XCron.Daemon.Definitions.Files;
+
 namespace XCron.Daemon.Cli.Files;
 
 /// <summary>A comment in a file that xcron writes. It shows whether a shell has garbled the file on its way.</summary>

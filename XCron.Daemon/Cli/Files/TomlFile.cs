@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
+using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Cli.Files;
 

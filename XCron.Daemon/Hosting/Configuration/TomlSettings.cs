@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Hosting.Configuration;

@@ -13,6 +13,9 @@ internal interface IClusterView
     /// <summary>Null until this node runs in a cluster.</summary>
     Guid? ClusterId { get; }
 
+    /// <summary>"no_majority" or "removed" if this node cannot learn what happens in its cluster, else null.</summary>
+    string? CutOff => null;
+
     /// <summary>Returns what is known from the log and from the last answers of the members. Never blocks.</summary>
     ClusterFigures Read();
 

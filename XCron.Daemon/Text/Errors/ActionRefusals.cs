@@ -140,6 +140,9 @@ internal static class ActionRefusals
     public static Wording NoSuchCalendar(object? name) =>
         new("there is no calendar named {0}", "没有名为 {0} 的日历", name);
 
+    public static readonly Wording TooManyHolidayBytes = new(
+        "the files have more than 4 MiB together; load them one by one", "这些文件合计超过 4 MiB，请逐个载入");
+
     public static Wording CalendarInUse(object? name, object? tasks) => new(
         "the calendar \"{0}\" still has {1} tasks, including finished ones; change or delete them first, see "
         + "listTasks?calendar={0}",

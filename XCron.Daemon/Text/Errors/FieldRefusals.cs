@@ -417,6 +417,17 @@ internal static class FieldRefusals
     public static readonly Wording Async =
         new("an object of timeout, heartbeat and must_report", "含有 timeout、heartbeat 和 must_report 的对象");
 
+    public static readonly Wording FileName = new("the name of the file", "文件名");
+
+    public static readonly Wording FileContent = new("the bytes of the file in Base64", "文件内容的 Base64 编码");
+
+    public static readonly Wording DayChoices = new(
+        "an array of \"off\", \"on\", \"skip\" or \"\"", "由 \"off\"、\"on\"、\"skip\" 或 \"\" 组成的数组");
+
+    public static readonly Wording EncodingName = new("a name such as gbk or big5", "编码名称，如 gbk 或 big5");
+
+    public static readonly Wording CalendarObject = new("a calendar as an object", "表示日历的对象");
+
     public static readonly Wording HolidayFiles = new(
         "an array of yearly files of holiday-cn, each an object with year and days",
         "holiday-cn 年度文件的数组，每个文件是含有 year 和 days 的对象");

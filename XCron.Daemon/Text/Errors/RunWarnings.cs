@@ -204,8 +204,8 @@ internal static class RunWarnings
         "没有忽略任何执行：这次执行已成功或已忽略，或任务在这个时间没有执行。");
 
     public static Wording NextStepOwes(object? steps) => new(
-        "The next step must still do each dismissed run: {0}. To start it or to dismiss it there too, "
-        + "repeat the call with followers.",
+        "The next step must still do each dismissed run: {0}. Retry it there, or dismiss the time again, "
+        + "with its followers.",
         "下一步仍须完成每次被忽略的执行：{0}。请再操作一次，选择启动或一并忽略后续任务。",
         steps);
 

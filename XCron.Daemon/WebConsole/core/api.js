@@ -12,7 +12,7 @@ export const RefreshPlace = 'xcron-refresh';
 /** One host can serve several clusters, each under its own path. */
 const RememberedPlace = KeyPlace + prefix;
 
-/** What the API refused, in its own words. */
+/** What the API refused. */
 export class ApiError extends Error {
   /** @param {any} envelope Some refusals have details as their data. @param {number} status That of HTTP. */
   constructor({ code, message, data, reason = '', field = '', form_message = message }, status) {
@@ -72,25 +72,27 @@ export const may = { operate: false, write: false, admin: false, changeCalendars
  */
 export const person = { name: '', renew: () => Promise.reject(new Error('Nothing can sign in again.')) };
 
-/** Asks for the role. @throws {ApiError} Without a fitting key. */
+/** Asks for the role. @returns {Promise<Answers['whoami']>} @throws {ApiError} Without a fitting key. */
 export async function signIn() {
-  const { role, name = '', prefix: names = '' } = await get('whoami');
+  const answer = await get('whoami');
+  const { role, name = '', prefix: names = '' } = answer;
   person.name = name;
   may.admin = role === 'admin';
   may.write = role === 'write' || may.admin;
   may.operate = role === 'operate' || may.write;
   may.changeCalendars = may.write && !names;
   may.names = names;
+  return answer;
 }
 
 /**
  * @param {string} call Such as "listTasks".
- * @param {Record<string, string | number | null | undefined>} parameters Those without a value are left out.
+ * @param {Record<string, string | string[] | number | null | undefined>} parameters Empty ones are left out.
  * @returns {Promise<any>} The answer's data.
  */
 export function get(call, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null && value !== '');
-  const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)]));
+  const query = new URLSearchParams(given.flatMap(([name, value]) => [value].flat().map(one => [name, String(one)])));
   return ask(`/xcron/${call}?${query}`, {});
 }
 
@@ -142,6 +144,9 @@ export async function send(path, request) {
   }
 }
 
+/** Whether an answer has sentences that may speak to programs. @param {any} data */
+const hasTexts = data => Boolean(data?.warnings || data?.errors?.length || data?.preview);
+
 /** @param {string} path @param {RequestInit} request @returns {Promise<any>} */
 async function ask(path, request) {
   const limit = /removePeer|test[CA]|changeTasks/.test(path) ? LongWait : 15_000; // These wait for others.
@@ -150,6 +155,9 @@ async function ask(path, request) {
   const answer = await response.text().then(fromJson).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer
   });
+  if (answer.code !== 0 || request.method === 'POST' && hasTexts(answer.data)) {
+    await import('./refusals.js').then(part => part.reword(answer), () => {});
+  }
   if (answer.code !== 0) throw new ApiError(answer, response.status);
   return answer.data;
 }
@@ -167,6 +175,13 @@ export class Question {
   /** The shortest time that any answer took. More than that is the server's work. */
   static #quickest = Infinity;
 
+  /** Answers to questions that began before this time are no longer good. */
+  static #expiredAt = -Infinity;
+
+  static expireAll() {
+    Question.#expiredAt = performance.now();
+  }
+
   /** @type {Answers[Call] | null} */
   data = null;
   error = '';
@@ -178,6 +193,7 @@ export class Question {
   #whyOld;
   #asked = 0;
   #restsUntil = 0;
+  #began = 0;
   #took = 0;
 
   /**
@@ -216,15 +232,16 @@ export class Question {
    * @param {Record<string, any>} [parameters]
    */
   async refresh(parameters = {}) {
+    const isDue = performance.now() >= this.#restsUntil || this.#began < Question.#expiredAt;
     if (!this.isAnswered) await this.ask(parameters);
-    else if (this.goodFor === 0 || performance.now() >= this.#restsUntil) await this.#learn(parameters);
+    else if (this.goodFor === 0 || isDue) await this.#learn(parameters);
     else if (this.#whyOld !== undefined) greyer()(this.#whyOld);
   }
 
   /** @param {Record<string, any>} parameters @param {() => void} [show] Without it, only the last answer counts. */
   async #learn(parameters, show) {
     const turn = ++this.#asked;
-    const began = performance.now();
+    const began = this.#began = performance.now();
     const grey = greyer();
     this.#restsUntil = Infinity;
     try {

@@ -127,3 +127,12 @@ export function duration(seconds) {
   const hours = Math.floor((seconds % 86400) / 3600);
   return `${words.days(Math.floor(seconds / 86400))}${hours ? ` ${hours} ${words.hour}` : ''}`;
 }
+
+/** For a setting, which must not be rounded. @param {number} seconds @returns {string} "1 min 50 s" */
+export function exactDuration(seconds) {
+  const { days, hour, minute, second } = text.time;
+  const [inDays, inHours, inMinutes] = [seconds / 86400, seconds % 86400 / 3600, seconds % 3600 / 60].map(Math.floor);
+  const rest = Number((seconds % 60).toFixed(3));
+  return [inDays && days(inDays), inHours && `${inHours} ${hour}`, inMinutes && `${inMinutes} ${minute}`,
+    (rest || !seconds) && `${rest} ${second}`].filter(Boolean).join(' ');
+}

@@ -1,7 +1,7 @@
 // The stream of changes. An event only makes the page ask the API again, so a missed event does no harm. While the
 // stream is refused or held back by a proxy, the page asks every second. If the node is gone, the page keeps its data.
 
-import { may, person, send } from './api.js';
+import { may, person, Question, send } from './api.js';
 import { now } from './language.js';
 import { hasDraft, redraw, refresh } from './router.js';
 
@@ -23,8 +23,24 @@ const isTold = () => performance.now() - toldAt < 1500;
 const PollAfter = 2000;
 let pollAt = 0;
 
-/** `heard`: when the node last spoke. */
-export const connection = { isGone: false, heard: 0 };
+/** Milliseconds between two questions about the node itself, while the stream works. */
+const CheckAfter = 3000;
+let checkAt = 0;
+
+/**
+ * What the frame knows of the node. `heard`: when it last spoke. `cutOff`: why it does not know the state of its
+ * cluster, as whoami says it, or empty. `isLockedOut`: it refuses the key.
+ */
+export const connection = { isGone: false, heard: 0, cutOff: '', isLockedOut: false };
+
+/** What was learnt before a change of the node's state is asked again at once. @param {object} state */
+function note(state) {
+  const before = JSON.stringify(connection);
+  if (JSON.stringify(Object.assign(connection, state)) === before) return;
+  Question.expireAll();
+  redraw();
+  if (!connection.isGone) refresh('cluster');
+}
 
 /** Follows the node for as long as the page is open. */
 export async function follow() {
@@ -47,9 +63,9 @@ export async function follow() {
 
 /** @param {News | null} news Null if the node is gone. */
 function hear(news) {
-  if (connection.isGone !== !news) redraw();
-  connection.isGone = !news;
+  note({ isGone: !news });
   if (!news) return;
+  if (news === 'cluster') checkAt = 0;
   connection.heard = now();
   refresh(news);
 }
@@ -57,11 +73,17 @@ function hear(news) {
 async function poll() {
   for (;;) {
     await pause();
-    if (document.hidden || isTold() || performance.now() < pollAt) continue;
-    const status = await send('/xcron/whoami', { signal: AbortSignal.timeout(LongestSilence) })
-      .then(response => response.status, () => Infinity);
+    const isSilent = !isTold() && performance.now() >= pollAt;
+    if (document.hidden || !isSilent && performance.now() < checkAt) continue;
+    checkAt = performance.now() + CheckAfter;
+    const response = await send('/xcron/whoami', { signal: AbortSignal.timeout(LongestSilence) }).catch(() => null);
+    const status = response?.status ?? Infinity;
+    const { data } = await response?.json().catch(() => null) ?? {};
+    if (data) note({ cutOff: data.cut_off ?? '', isLockedOut: false });
     if (status === 401 && person.name) await person.renew();
-    else if (status === 401 && !hasDraft()) location.reload(); // the key fits no more: back to the door
+    else if (status === 401 && hasDraft()) note({ isLockedOut: true });
+    else if (status === 401) location.reload(); // the key fits no more: back to the door
+    if (!isSilent) continue;
     hear(status < 502 ? 'changed' : null); // 502 and above are from a proxy
     if (status < 502) otherPages.postMessage('changed');
   }

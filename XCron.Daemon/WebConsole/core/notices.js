@@ -29,8 +29,11 @@ export function show(message, { kind = '', undo, stays = kind === 'warning' } = 
 export const say = (message, options) => { show(message, options); };
 
 /** @param {unknown} failure */
-export const sayFailure = failure =>
-  say(failure instanceof Error ? failure.message : String(failure), { kind: 'error' });
+export function sayFailure(failure) {
+  const message = failure instanceof Error ? failure.message : String(failure);
+  const isOfImport = failure instanceof TypeError && /import/i.test(message);
+  say(isOfImport ? text.notLoaded : message, { kind: 'error' });
+}
 
 /** @param {import('./elements.js').Content} lasting What is said for as long as it is so. */
 export function drawNotices(lasting) {
@@ -83,13 +86,16 @@ export const hasTypedDialog = (within = document) =>
 
 /**
  * Asks before something that cannot be undone.
- * @param {Prompt | (() => Prompt)} prompt A function is asked again after each edit of the prompt's fields.
+ * @param {Prompt | ((draw: () => void) => Prompt)} prompt A function is asked again after each edit of the prompt's
+ * fields, and when it calls draw.
  * @returns {Promise<{ choice: string, note: string, isChecked: boolean }>} The choice is "yes", "other" or empty.
  */
 export function askFirst(prompt) {
   const dialog = document.createElement('dialog');
   dialog.setAttribute('aria-labelledby', 'question');
-  const draw = () => render(dialog, drawPrompt(prompt instanceof Function ? prompt() : prompt, () => dialog.close()));
+  /** @type {() => void} */
+  const draw = () =>
+    render(dialog, drawPrompt(prompt instanceof Function ? prompt(draw) : prompt, () => dialog.close()));
   dialog.onchange = draw;
   dialog.oninput = ({ target }) => {
     if (target instanceof Element && target.matches(TypedInto)) target.setAttribute('data-typed', '');
@@ -138,7 +144,7 @@ function drawPrompt(prompt, close) {
 const drawLines = (lines = []) =>
   lines.length > 0 && h('ul', { tabindex: 0 }, lines.map(line => h('li', {}, line)));
 
-/** A question with only yes and no. @param {Prompt | (() => Prompt)} prompt */
+/** A question with only yes and no. @param {Parameters<typeof askFirst>[0]} prompt */
 export const confirmLoss = async prompt => (await askFirst(prompt)).choice === 'yes';
 
 /** @param {number} id */

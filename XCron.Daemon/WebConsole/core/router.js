@@ -1,9 +1,10 @@
 // Which page is open. A page draws itself from what it knows, and asks the API when something is new.
 
-import { render, reveal } from './elements.js';
+import { h, render, reveal } from './elements.js';
 import { now as unixNow, text } from './language.js';
 import { confirmLoss, hasTypedDialog } from './notices.js';
 import { ownPath, prefix } from './paths.js';
+import { words } from '../texts/frame.js';
 
 /**
  * @typedef {object} Page
@@ -97,7 +98,7 @@ export async function reloadAfter(change) {
 export async function navigate(address, how = 'pushState') {
   if (!await mayLeave()) return;
   history[how](null, '', prefix + address);
-  await open().catch(() => location.reload()); // A failed import is not tried again.
+  await open();
   scrollTo(0, 0);
   document.getElementById('main')?.focus();
 }
@@ -200,13 +201,33 @@ function keepFocus(around) {
   nearest?.focus({ preventScroll: true });
 }
 
+/** Stands for a page whose code has not come. A browser does not try a failed import again, but a reload does. */
+const Unloaded = {
+  /** @type {(...parts: string[]) => Page} */
+  open: () => ({
+    title: () => text.loading,
+    draw: () => h('p', { class: 'nothing' }, words.unloaded),
+    refresh: () => fetch(location.href, { headers: { Accept: 'text/html' }, cache: 'no-store' })
+      .then(response => response.ok && location.reload(), () => {}),
+  }),
+};
+
+/** A part that is not valid in an address stays as it is, and its page finds nothing. @param {string} part */
+function decode(part) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
 async function open() {
   for (const route of routes) {
     const parts = ownPath().match(route.path);
     if (!parts) continue;
-    const module = await route.load();
+    const module = await (page ? route.load().catch(() => Unloaded) : route.load());
     if (parts.input !== ownPath()) return;
-    page = module.open(...parts.slice(1).map(decodeURIComponent));
+    page = module.open(...parts.slice(1).map(decode));
     pageAddress = location.href;
     ask = refresher(page);
     draw();

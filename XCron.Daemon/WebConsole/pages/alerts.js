@@ -25,17 +25,18 @@ export function open() {
   /** @type {Record<number, Test>} By place, from 1. */
   let tests = {};
 
-  /** The addresses that were tested. Another address can come to stand in the same place. */
+  /** The revision of the addresses that were tested. It also covers their hidden parts. */
   let tested = '';
 
   /** @param {number} address */
   const test = async address => {
-    tests[address] = { status: 'running' };
+    const own = tests; // A result that comes after a change of the addresses is not shown.
+    own[address] = { status: 'running' };
     redraw();
     try {
-      [tests[address]] = (await post('testAlert', { address })).results;
+      [own[address]] = (await post('testAlert', { address })).results;
     } catch (failure) {
-      tests[address] = { status: 'failed', error: /** @type {Error} */ (failure).message };
+      own[address] = { status: 'failed', error: /** @type {Error} */ (failure).message };
     }
     redraw();
   };
@@ -45,11 +46,9 @@ export function open() {
     refresh: () => Promise.all([alerts.refresh(), status.refresh()]),
     isPolled: true,
     draw() {
-      const { addresses, messages = [] } = alerts.data ?? {};
-
-      // The list hides the secret part of an address, which may change while the node is gone.
-      if (connection.isGone || tested !== String(addresses)) tests = {};
-      tested = String(addresses);
+      const { addresses, revision = '', messages = [] } = alerts.data ?? {};
+      if (connection.isGone || tested !== revision) tests = {};
+      tested = revision;
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, text.alerts.title),
@@ -92,8 +91,9 @@ const drawAddress = (key, address, test, send) => h('li', { key },
     may.write && h('button', { disabled: test?.status === 'running', onclick: send }, words.test)));
 
 /** @param {Message} message */
-const drawMessage = message => h('li', { key: `${message.time} ${message.address}` },
+const drawMessage = message => h('li', { key: `${message.time} ${message.address}`, class: 'message' },
   h('span', { class: 'name', title: message.title }, message.title),
+  h('small', { class: 'narrow-only recipient' }, message.address),
   message.error && h('span', { class: 'error', title: errorOf(message) }, errorOf(message)),
   h('span', { class: 'end' },
     h('small', { class: 'wide-only' }, message.address), time(message.time), drawOutcome(message.status)));

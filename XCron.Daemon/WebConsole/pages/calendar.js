@@ -7,6 +7,7 @@ import { holdStill, release } from '../core/router.js';
 import { startOfDay, toWallTime } from '../core/zones.js';
 import { tasksOf } from '../parts/families.js';
 import { linkTo } from '../parts/runs.js';
+import { termsOf } from '../parts/search-terms.js';
 import { words } from '../texts/upcoming.js';
 
 const Hour = 3600;
@@ -44,7 +45,10 @@ export function open() {
   const given = new URLSearchParams(location.search);
   const wanted = { span: given.get('span')?.match(/^(week|[1-7])$/)?.[0] ?? '', q: given.get('q') ?? '' };
   let limit = PageSize;
-  const filter = () => ({ ...spanOf(wanted.span), q: wanted.q.trim(), limit, merge: 'true' });
+  const filter = () => {
+    const { q, tags } = termsOf(wanted.q);
+    return { ...spanOf(wanted.span), q, tag: tags, limit, merge: 'true' };
+  };
   const ask = () => list.ask(filter(), () => release('upcoming'));
   release('upcoming');
 
@@ -79,7 +83,8 @@ export function open() {
               [['', words.day], ['week', words.week], ...days]
                 .map(([value, label]) => h('option', { value, selected: value === wanted.span }, label))))),
         list.error && h('p', { class: 'error', role: 'alert' }, list.error),
-        rows.length > 0 ? drawTable(rows, spanOf(wanted.span)) : list.data && h('p', { class: 'nothing' }, words.empty),
+        rows.length > 0 ? drawTable(rows, spanOf(wanted.span))
+          : list.isCurrent && h('p', { class: 'nothing' }, words.empty),
         more && (limit < MaxRows ? h('button', { class: 'more', onclick: showMore }, text.more)
           : h('p', { class: 'quiet more' }, words.cut)),
       ];
@@ -88,7 +93,7 @@ export function open() {
 }
 
 /** @param {UpcomingRow} row */
-const keyOf = row => row.family ?? row.task_id;
+const keyOf = row => row.family ? `${row.family} ${row.paused} ${row.queue_paused}` : row.task_id;
 
 /** @param {UpcomingRow[]} rows @param {Span} span */
 function drawTable(rows, span) {
@@ -135,7 +140,7 @@ function drawRow(row, span, ticks) {
   const runs = steps.reduce((sum, step) => sum + step.runs, 0);
   return h('li', { key: keyOf(row), class: predecessor && 'follower' },
     row.task_id ? linkTo({ ...row, url: family })
-      : h('a', { class: 'name', href: `${tasksOf(row)}&order=next_run` }, family),
+      : h('a', { class: 'name', href: `${tasksOf(row)}&order=next_run${paused ? '&state=paused' : ''}` }, family),
     h('span', { class: isHeldAt(row, 0) ? 'status late' : 'when', title: blocker?.message ?? scheduleOf(row) },
       paused ? [text.state.paused, until && [words.until, time(until)]]
         : blocker ? [words.blocked, time(blocker.scheduled_time)]
@@ -169,7 +174,8 @@ function drawMarks(row, span) {
     const [x, height] = [placeOf(+unix, span), Math.max(3, (Height - 8) * runs / most)];
     return row.task_id
       ? h('circle', { cx: x, cy: Height / 2, r: 5, class: isHeldAt(row, +unix) && 'paused' }, drawHint(+unix, runs))
-      : h('rect', { x, y: Height - 4 - height, width: 5, height, rx: 1 }, drawHint(+unix, runs));
+      : h('rect', { x, y: Height - 4 - height, width: 5, height, rx: 1, class: isHeldAt(row, +unix) && 'paused' },
+        drawHint(+unix, runs));
   });
 }
 

@@ -1,7 +1,7 @@
 // Calendars: which days are working days. A year at a glance; changes count when they are saved.
 
 import { ApiError, get, may, post, Question } from '../core/api.js';
-import { h } from '../core/elements.js';
+import { h, loadStyles } from '../core/elements.js';
 import { day, now, number, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { redraw } from '../core/router.js';
@@ -10,6 +10,7 @@ import { attempt, firstOf } from '../parts/actions.js';
 import { addDays, Draft, weekdayOf, Weekdays } from '../parts/calendar-draft.js';
 import { describeEffect } from '../parts/calendar-effect.js';
 import { checkControls, errorOf, input, mistakeAt, reveal } from '../parts/form.js';
+import { loadHolidays } from '../parts/holiday-files.js';
 import { linkTo } from '../parts/runs.js';
 import { words } from '../texts/calendars.js';
 
@@ -20,6 +21,8 @@ const WarningDays = 21;
 const AnySet = 'calendar-edit';
 
 const AMonday = '2024-01-01';
+
+await loadStyles(new URL('calendars.css', import.meta.url));
 
 const today = () => toWallTime(now()).slice(0, 10);
 
@@ -99,11 +102,15 @@ export function open() {
   const load = async (draft, chooser) => {
     const files = [...chooser.files ?? []];
     chooser.value = '';
-    const read = await draft.load(files);
-    const dates = read.flatMap(({ days }) => days.map(([date]) => date));
-    focused = dates.sort().at(-1) ?? focused;
-    if (dates.length > 0) say(words.loaded(number(dates.length)));
-    read.forEach(({ name, days }) => days.length === 0 && say(words.unpublished(name), { kind: 'warning' }));
+    if (files.length === 0) return;
+
+    // A new calendar may have no name yet.
+    const { calendar, warnings } = await loadHolidays(files, { ...draft.request, name: AnySet });
+    if (!calendar) return;
+    const dates = draft.take(calendar);
+    focused = dates.at(-1) ?? focused;
+    say(dates.length > 0 ? words.loaded(number(dates.length)) : words.nothingNew);
+    if (warnings.length > 0) say(warnings.join(' · '), { kind: 'warning' });
   };
 
   /** @param {Draft} draft @param {string} weekday */
@@ -229,7 +236,7 @@ export function open() {
     draw() {
       if (!question.data) return h('p', { class: 'error' }, question.error);
       const { calendars } = question.data;
-      const stored = chosen === '' ? undefined : calendars.find(({ name }) => name === chosen) ?? calendars[0];
+      const stored = chosen === '' ? undefined : calendars.find(({ name }) => name === (chosen ?? name));
       const name = stored?.name ?? '';
       const draft = drafts.get(name) ?? new Draft();
       drafts.set(name, draft);
@@ -241,7 +248,8 @@ export function open() {
         h('p', { class: 'tabs' }, calendars.map(calendar => h('button', {
           key: calendar.name, 'aria-pressed': String(calendar === stored), onclick: () => choose(calendar.name),
         }, calendar.name, isEnding(calendar) && h('small', { class: 'status late' }, words.ends)))),
-        stored || chosen === '' ? drawEditor(draft) : h('p', { class: 'nothing' }, words.none),
+        stored || chosen === '' ? drawEditor(draft)
+          : h('p', { class: 'nothing' }, chosen ? words.missing(chosen) : words.none),
       ];
     },
   };

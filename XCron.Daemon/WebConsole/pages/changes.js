@@ -16,11 +16,11 @@ export function open() {
   const journal = new Question('listChanges', 2000);
   let wanted = Object.fromEntries(new URLSearchParams(location.search));
   let limit = PageSize;
-  const filter = () => ({ task_id: wanted.task_id, name: wanted.name, name_prefix: wanted.prefix, limit });
+  const filter = () => ({ task_id: wanted.task_id, name: wanted.name, q: wanted.q?.trim(), limit });
 
   // The journal has no one-time tasks. The history says who has deleted or dismissed those.
   const past = new PastRuns();
-  const isOfTasks = () => Boolean(wanted.task_id || wanted.name || wanted.prefix);
+  const isOfTasks = () => Boolean(wanted.task_id || wanted.name || wanted.q?.trim());
   const pastFilter = () => ({ ...filter(), type: 2, limit: undefined });
   const ask = () => {
     journal.ask(filter(), () => release('journal'));
@@ -30,9 +30,9 @@ export function open() {
 
   /** @param {any} event */
   const search = event => {
-    wanted = { prefix: event.target.value.trim() };
+    wanted = { q: event.target.value };
     limit = PageSize;
-    history.replaceState(null, '', wanted.prefix ? `?${new URLSearchParams(wanted)}` : location.pathname);
+    history.replaceState(null, '', wanted.q ? `?${new URLSearchParams(wanted)}` : location.pathname);
     ask();
   };
 
@@ -52,7 +52,7 @@ export function open() {
           h('p', { class: 'quiet' }, words.scope))),
         h('search', { class: 'toolbar' }, h('input', {
           type: 'search', placeholder: words.search, 'aria-label': words.search, autocomplete: 'off',
-          value: wanted.prefix ?? wanted.name ?? wanted.task_id ?? '', oninput: search,
+          value: wanted.q ?? wanted.name ?? wanted.task_id ?? '', oninput: search,
         })),
         journal.error ? h('p', { class: 'error', role: 'alert' }, journal.error) : [
           journal.data?.changes.length === 0 && (drawNoChanges(wanted)

@@ -3,6 +3,7 @@
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, now, number, text, textOf, time } from '../core/language.js';
+import { connection } from '../core/live.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
@@ -28,21 +29,24 @@ export function open() {
         .filter(({ kind, name }) => !OnCards.includes(kind) && members.some(member => member.host === name));
       const full = findings.filter(({ kind }) => kind === 'disk_nearly_full').map(({ name }) => name);
       const known = members.filter(member => member.up).map(member => member.host);
+      const mayChange = may.admin && !connection.cutOff && !connection.isGone;
       const shards = members.reduce((sum, member) => sum + member.shards, 0);
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
-          h('p', { class: 'quiet' }, leader ? words.summary(members.length, leader) : text.noLeader,
+          h('p', { class: 'quiet' }, connection.cutOff === 'removed' ? words.isRemoved
+            : leader ? words.summary(members.length, leader) : text.noLeader,
             leader && members.length > 1 && canLose !== undefined
               && [' · ', h('span', { class: canLose === 0 && 'error' }, words.canLose(canLose))]))),
         h('ul', { class: 'cards' }, members.map(member =>
           h('li', { key: member.id, class: member.up ? 'card' : 'card silent' },
             drawMember(member, member.id === self, member.shards / Math.max(1, shards), full.includes(member.host)),
-            may.admin && members.length > 1 && drawActions(member)))),
+            mayChange && members.length > 1 && drawActions(member)))),
         drawProblems(findings.map(finding => problemOf(status.data, finding))),
         status.error && h('p', { class: 'error' }, status.error),
-        may.admin && h('section', { key: 'adding', class: 'adding' },
-          drawCode(words.add, `./xcron_server --peer.join ${known.join(',')}`)),
+        mayChange && h('section', { key: 'adding', class: 'adding' },
+          drawCode(words.add, `./xcron_server --peer.join ${known.join(',')}`),
+          h('p', { class: 'quiet' }, words.admit, h('code', {}, 'xcron node add HOST:PORT'))),
       ];
     },
   };

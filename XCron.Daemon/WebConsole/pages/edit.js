@@ -3,13 +3,13 @@
 import { ApiError, get, may, post, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { duration, text } from '../core/language.js';
-import { confirmLoss, say, sayFailure } from '../core/notices.js';
+import { askFirst, confirmLoss, say } from '../core/notices.js';
 import { navigate, redraw } from '../core/router.js';
 import { readerZone } from '../core/zones.js';
 import { drawCurl } from '../parts/curl.js';
 import { checkControls, errorOf, reveal } from '../parts/form.js';
 import { Explained, ScheduleForm } from '../parts/schedule-form.js';
-import { Unreadable } from '../parts/task-request.js';
+import { switchBody, Unreadable } from '../parts/task-request.js';
 import { drawCall, drawFailure, drawNames, drawWhen } from '../parts/task-sections.js';
 import {
   controlAt, creationOf, differencesOf, dryRunOf, FirstSchedule, formValuesOf, nameFor, partsOf, rebase, updateOf,
@@ -25,14 +25,17 @@ await loadStyles(new URL('edit.css', import.meta.url));
 /** Milliseconds. What is only half typed is not yet wrong. */
 const TypingPause = 200;
 
+/** The result of a test is about these values. */
+const Tested = ['url', 'method', 'headers', 'sends', 'body', 'text', 'timeout', 'expect', 'ok_status'];
+
 /** @param {string} [id] The task to edit; none for a new one. @returns {import('../core/router.js').Page} */
 export function open(id) {
   const editor = new Editor(id);
-  const loaded = editor.load(id ?? new URLSearchParams(location.search).get('from'));
+  const template = id ?? new URLSearchParams(location.search).get('from');
   return {
     title: () => editor.title,
     zone: () => zoneIn(editor.values),
-    refresh: () => loaded,
+    refresh: () => editor.load(template),
     hasDraft: () => editor.hasDraft,
     draw: () => may.write ? editor.draw() : h('h1', {}, text.readOnly),
   };
@@ -47,6 +50,7 @@ class Editor {
 
   #saved = this.values;
   #queues = new Question('listQueues');
+  #template = new Question('queryTask');
   #isLoaded = false;
   #explaining = 0;
   /** @type {any} What came back of the test call. */
@@ -62,26 +66,40 @@ class Editor {
     this.schedule = new ScheduleForm(this, Boolean(id), dryRun);
   }
 
-  /** @param {string | null} template The id of the task that fills the form. */
+  /**
+   * Is called again until the node has answered.
+   * @param {string | null} template The id of the task that fills the form.
+   */
   async load(template) {
-    this.#queues.ask();
-    await Promise.all([template && this.#fill(template).catch(sayFailure), this.schedule.load()]);
+    if (this.#isLoaded) {
+      if (!this.#queues.isCurrent) await Promise.all([this.#queues.ask(), this.schedule.load()]);
+      return;
+    }
+    await Promise.all([
+      this.#queues.ask(), template && this.#template.ask({ task_id: template }), this.schedule.load(),
+    ]);
+    const { data, refusal } = this.#template;
+    if (template && !data && (refusal?.isOfNode ?? true)) return;
+    if (data) this.#fill(data);
+    else if (refusal) say(refusal.message, { kind: 'error' });
     this.#isLoaded = true;
     redraw();
     await this.schedule.explain();
   }
 
-  /** @param {string} task_id */
-  async #fill(task_id) {
-    this.#stored = await get('queryTask', { task_id });
-    this.#saved = formValuesOf(this.#stored, Boolean(this.id));
+  /** @param {Task} task */
+  #fill(task) {
+    this.#stored = task;
+    this.#saved = formValuesOf(task, Boolean(this.id));
     this.values = this.id ? this.#saved : { ...this.#saved, name: may.names };
   }
 
   /** @param {string} name @param {string} value */
   set(name, value) {
     const kind = name === 'format' ? partsOf(value).kind : 'repeating';
-    this.values = { ...this.values, ...kind === 'repeating' ? { [name]: value } : partsOf(value) };
+    const change = name === 'sends' ? switchBody(this.values, value) : { [name]: value };
+    this.values = { ...this.values, ...kind === 'repeating' ? change : partsOf(value) };
+    if (Tested.includes(name)) this.#tried = null;
     this.error = null;
     this.hasDraft = true;
     redraw();
@@ -101,7 +119,8 @@ class Editor {
   /** @param {unknown} failure */
   #explain(failure) {
     if (failure instanceof Unreadable) {
-      const { field } = failure;
+      const { field, twice } = failure;
+      if (twice) return { field, message: mistakes.twice(twice) };
       return { field, message: mistakes[field === 'body' || field === 'expect' ? field : 'pairs'] };
     }
     return errorOf(failure, path => controlAt(path, this.values));
@@ -117,7 +136,8 @@ class Editor {
       if (this.values.kind === 'after') await this.schedule.explain();
       const answer = await (this.id ? this.#update() : this.#create());
       if (!answer) return;
-      if (answer.warnings?.length) say(answer.warnings.join(' '), { kind: 'warning' });
+      if (answer.existing) say(words.exists, { kind: 'warning' });
+      else if (answer.warnings?.length) say(answer.warnings.join(' '), { kind: 'warning' });
       this.hasDraft = false;
       await navigate(`/tasks/${this.id ?? answer.task_id}`);
     } catch (failure) {
@@ -141,18 +161,30 @@ class Editor {
 
   /**
    * Asks first if the change has warnings, such as a second run today. After another person's edit, the form takes over
-   * their changes, and says so before anything is saved. @returns Nothing if the reader has said no.
+   * their changes, and says so before anything is saved.
+   * @returns {Promise<any>} Nothing if the reader has said no.
    */
   async #update() {
     try {
       const body = { ...this.#request().body, if_revision: this.#stored?.revision };
+      if (Object.keys(body).every(field => ['task_id', 'if_revision'].includes(field))) {
+        say(words.unchanged);
+        return {};
+      }
 
       // A request that changes nothing gets the warnings that the task has anyway.
       const unchanged = { task_id: this.id, title: this.#stored?.title ?? null };
       const [all, standing] = await Promise.all([warningsOf(body), warningsOf(unchanged)]);
       const lines = all.filter(one => !standing.includes(one));
       const question = { title: words.saveTitle, loss: words.hasWarnings, lines, action: text.action.save };
-      if (lines.length > 0 && !await confirmLoss(question)) return undefined;
+      const start = startOf(lines);
+      const { choice } = lines.length > 0 ? await askFirst({ ...question, other: start && words.beginOn(start) })
+        : { choice: 'yes' };
+      if (choice === 'other') {
+        this.set('start_at', `${start}T00:00`);
+        return await this.#update();
+      }
+      if (choice !== 'yes') return undefined;
       const answer = await post('updateTask', body);
       return { ...answer, warnings: answer.warnings?.filter((/** @type {string} */ one) => !lines.includes(one)) };
     } catch (failure) {
@@ -170,11 +202,12 @@ class Editor {
     const { method, url } = this.values;
     const question = { title: text.send.testTitle, loss: text.send.test(`${method} ${url}`), action: text.send.send };
     if (!await confirmLoss(question)) return;
-    this.#tried = { status: 'running' };
+    const running = this.#tried = { status: 'running' };
     redraw();
     try {
       const { name, callback = {} } = creationOf(this.values, this.#stored);
-      this.#tried = await post('testCallback', { name, callback });
+      const tried = await post('testCallback', { name, callback });
+      if (this.#tried === running) this.#tried = tried;
       document.getElementById('tried')?.scrollIntoView({ block: 'nearest' });
     } catch (failure) {
       this.#tried = null;
@@ -185,7 +218,7 @@ class Editor {
 
   /** Nobody can type into the form before it is filled. */
   draw() {
-    if (!this.#isLoaded) return null;
+    if (!this.#isLoaded) return h('p', { class: 'error' }, this.#template.error);
     if (this.id && !this.#stored) return h('h1', { class: 'nothing' }, words.notLoaded);
     const set = this.id && this.#stored?.set;
     return h('form', { class: 'beside edit', novalidate: true, onsubmit: this.#save },
@@ -233,6 +266,9 @@ const drawTest = tried => [
   tried.warning && h('p', { class: 'error' }, tried.warning),
   tried.answer && h('pre', { tabindex: 0 }, tried.answer),
 ];
+
+/** The day that a warning proposes as the start, against a second run today. @param {string[]} warnings */
+const startOf = warnings => warnings.join(' ').match(/(\d{4}-\d\d-\d\d) 00:00("\.|。)/)?.[1];
 
 /** @param {object} update @returns {Promise<string[]>} */
 async function warningsOf(update) {

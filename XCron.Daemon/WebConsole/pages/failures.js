@@ -5,7 +5,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { changeMany, retry } from '../parts/on-demand.js';
+import { changeMany, dismiss, retry } from '../parts/on-demand.js';
 import { drawProblems } from '../parts/findings.js';
 import { lineOf } from '../parts/problems.js';
 import { drawAction, drawLink } from '../parts/remedies.js';
@@ -180,6 +180,13 @@ function groupsOf(runs) {
 /** Such runs have groups of their own, so that dismissing them dismisses nothing else. @param {Run} run */
 const isOver = run => run.caution === 'past_deadline';
 
+/** One run of a chain gets the choices for its next steps, as on the page of its task. @param {Run[]} runs */
+async function dismissRuns(runs) {
+  /** @type {Task | false} */
+  const task = runs.length === 1 && await get('queryTask', { task_id: runs[0].task_id });
+  return task && (task.followers || task.predecessor) ? dismiss(task, runs) : changeMany('dismiss', { runs });
+}
+
 /** @param {Group} group @param {import('../parts/remedies.js').After} after */
 function drawGroup({ key, subject, runs, latest }, after) {
   const words = text.failures;
@@ -202,7 +209,7 @@ function drawGroup({ key, subject, runs, latest }, after) {
         isOne ? drawAction(after, text.action.retry, () => retry(open[0], open[0]))
           : !isOver(last) && drawAction(after, words.retryAll, () => changeMany('retry', { runs: open })),
         drawAction(after, isOne ? text.action.dismiss : text.action.dismissAll,
-          () => changeMany('dismiss', { runs: open })))),
+          () => dismissRuns(open)))),
     last.answer && runs.length > 1 && h('p', { class: 'quiet' }, words.answerFor, linkTo(last, last.scheduled_time)),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },

@@ -16,6 +16,8 @@ const Hour = 3600;
 const Repeating = 1;
 const Once = 2;
 const TimelineStep = 10;
+const RunsOfColumn = 20;
+const MaxInOneCall = 1000;
 
 /** @typedef {import('../core/elements.js').Content} Content */
 /** @typedef {[string, Content]} Line A kind of news, and its words. */
@@ -39,6 +41,10 @@ export function open() {
   /** @type {import('../parts/problems.js').Problems | undefined} Loaded with the first problem. */
   let problems;
 
+  /** @param {number} from @param {number} limit */
+  const askChosen = (from, limit) =>
+    chosenRuns.ask({ since: from, until: from + zoom.step, limit, status: from > now() ? 'due' : null });
+
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
     chosen: null,
@@ -48,8 +54,7 @@ export function open() {
       chosenRuns.data = null;
       redraw();
       if (time === null) return;
-      const status = time > now() ? 'due' : null;
-      await chosenRuns.ask({ since: time, until: time + zoom.step, limit: 20, status });
+      await askChosen(time, RunsOfColumn);
     },
     point(time) {
       if (time !== view.pointed) redraw();
@@ -138,7 +143,7 @@ export function open() {
           h('button', { key: 'zoom', class: 'plain zoom', onclick: changeZoom },
             showsDay() ? text.axis.minutes : text.axis.day),
           axis.error && h('p', { class: 'error' }, axis.error),
-          view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
+          view.chosen !== null && drawChosen(view.chosen, chosenRuns, askChosen)),
         status.isAnswered && h('div', { id: 'columns', class: 'columns' },
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
           drawNext(coming || isCounting ? periodic : tasks, coming, isCounting),
@@ -186,12 +191,16 @@ const drawHeadline = ([[kind, first], ...others]) => h('header', { class: 'headl
   h('h1', { class: kind }, first),
   h('p', {}, others.map(([, line], place) => [place > 0 && ' · ', line])));
 
-/** @param {number} from @param {Question<'listRuns'>} runs */
-function drawChosen(from, runs) {
+/** @param {number} from @param {Question<'listRuns'>} runs @param {(from: number, limit: number) => unknown} ask */
+function drawChosen(from, runs, ask) {
+  const count = runs.data?.runs.length ?? 0;
+  const showMore = () => ask(from, Math.min(5 * Math.max(count, RunsOfColumn), MaxInOneCall));
   return h('div', { class: 'chosen-runs' },
     h('h2', {}, time(from), ' – ', time(from + zoom.step)),
     runs.error && h('p', { class: 'error' }, runs.error),
     drawRunList(runs.data?.runs ?? []),
+    runs.data?.next_cursor && (count < MaxInOneCall ? h('button', { class: 'more', onclick: showMore }, text.more)
+      : h('a', { class: 'link more', href: `/runs?from=${from}&to=${from + zoom.step - 1}` }, text.runs.all)),
     runs.data?.complete === false ? h('p', { class: 'quiet' }, text.runs.forgotten)
       : runs.data?.runs.length === 0 && h('p', { class: 'quiet' }, text.axis.nothing));
 }

@@ -1,11 +1,11 @@
 // Queues: what each lets through and what waits in it. One click pauses a queue, another lets it go on.
 
-import { get, may, post, Question } from '../core/api.js';
+import { may, post, Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { holdStill, mayLeave, redraw } from '../core/router.js';
-import { attempt } from '../parts/actions.js';
+import { attempt, changeQueue, hasQueue, pauseQueue } from '../parts/actions.js';
 import { checkControls, errorOf, input, mistakeAt, reveal } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
 import { words } from '../texts/queues.js';
@@ -57,12 +57,13 @@ export function open() {
     const { queue_name: name, ...typed } = form?.values ?? {};
     try {
       checkControls(event);
-      if (isNew && await exists(name)) throw mistakeAt('queue_name', words.taken(name));
+      if (isNew && await hasQueue(name)) throw mistakeAt('queue_name', words.taken(name));
 
       // Somebody else may have changed the other limit since the form was opened.
       const limits = Object.entries(typed).filter(([field, value]) => value !== saved[field])
         .map(([field, value]) => [field, value ? Number(value) : null]);
-      const { warnings } = await post('setQueue', { name, ...Object.fromEntries(limits) });
+      const fields = Object.fromEntries(limits);
+      const { warnings } = await (isNew ? post('setQueue', { name, ...fields }) : changeQueue(name, fields));
       if (warnings) say(warnings.join(' '), { kind: 'warning' });
       form = null;
       await question.ask();
@@ -73,11 +74,7 @@ export function open() {
   };
 
   /** @param {string} name @param {boolean} paused */
-  const setPaused = async (name, paused) => {
-    if (!await attempt('setQueue', { name, paused })) return;
-    say((paused ? text.done.paused : text.done.resumed)(name), { undo: () => setPaused(name, !paused) });
-    await question.ask();
-  };
+  const setPaused = (name, paused) => pauseQueue(name, paused).then(() => question.ask());
 
   const remove = async () => {
     const name = form?.values.queue_name ?? '';
@@ -139,13 +136,6 @@ export function open() {
       ];
     },
   };
-}
-
-/** @param {string} name */
-async function exists(name) {
-  /** @type {Answers['listQueues']} */
-  const { queues } = await get('listQueues');
-  return queues.some(queue => queue.name === name);
 }
 
 /**

@@ -16,6 +16,7 @@ import { words } from '../texts/run.js';
 
 const Repeating = 1;
 const MaxSteps = 100;
+const MaxAttempts = 500;
 
 await loadStyles(new URL('run.css', import.meta.url));
 
@@ -55,11 +56,17 @@ export function open(id) {
   const task = new ZonedTask('queryTask');
   const task_id = id.split('-')[0];
   const past = new PastRuns();
+  const attempts = new PastRuns();
   const isForgotten = () => runs.data?.runs.length === 0;
-  const runOf = () => runs.data?.runs[0] ?? runInHistory(past.data?.runs ?? []);
+  const latest = () => runs.data?.runs[0] ?? runInHistory(past.data?.runs ?? []);
+  const runOf = () => withAttempts(latest(), attempts.data?.runs ?? []);
   const refresh = async () => {
     await Promise.all([runs.refresh({ run_id: id }), task.refresh({ task_id })]);
     if (isForgotten()) await past.refresh({ run_id: id });
+    const { attempt = 0, earlier_attempts = [] } = latest() ?? {};
+    if (attempt > 1 + earlier_attempts.length) {
+      await attempts.refresh({ run_id: id, status: 'attempt_failed', known: Math.min(attempt, MaxAttempts) });
+    }
   };
 
   return {
@@ -99,6 +106,15 @@ export function open(id) {
 function runInHistory(rows) {
   const row = rows.find(one => !isAct(one));
   return row && /** @type {Run} */ ({ ...row, dismissed: rows[0].status === 'dismissed' });
+}
+
+/** Adds the failed attempts that only the history has. @param {Run | undefined} run @param {PastRun[]} rows */
+function withAttempts(run, rows) {
+  if (!run || rows.length === 0) return run;
+  const earlier = [...rows.map(row => ({ ...row, status: 'failed' })), ...run.earlier_attempts ?? []];
+  const byNumber = new Map(earlier.map(attempt => [Number(attempt.attempt), attempt]));
+  const numbers = [...byNumber.keys()].filter(number => number < Number(run.attempt)).sort((one, other) => other - one);
+  return /** @type {Run} */ ({ ...run, earlier_attempts: numbers.map(number => byNumber.get(number)) });
 }
 
 /** @param {Run} run @param {Task | null} task @param {import('../core/elements.js').Content} changes A link. */

@@ -1,10 +1,10 @@
 // A task: what it calls, how its runs went, when it runs next, and what can be done about it.
 
-import { may, Question } from '../core/api.js';
+import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { number, text } from '../core/language.js';
-import { holdStill, redraw, release } from '../core/router.js';
-import { cancel, zoneOf } from '../parts/actions.js';
+import { holdStill, navigate, redraw, release } from '../core/router.js';
+import { cancel, resumeQueue, zoneOf } from '../parts/actions.js';
 import { drawRetryAll, openAttention } from '../parts/attention.js';
 import { drawAdvice } from '../parts/findings.js';
 import { backfill, openHistory, retry, runAgain } from '../parts/on-demand.js';
@@ -16,6 +16,9 @@ import { drawHeader } from '../parts/task-header.js';
 const Repeating = 1;
 const PageSize = 100;
 const MinRunsInChart = 3;
+
+/** A shorter number in the address is more likely a name. */
+const MinIdDigits = 15;
 
 const UnixSeconds = /^\d{1,11}(\.\d{1,3})?$/;
 
@@ -45,6 +48,7 @@ class TaskPage {
   #id;
   #question = new Question('queryTask');
   #runs = new Runs('listRuns', 5000);
+  #queues = new Question('listQueues', 800);
   #limit = PageSize;
 
   /** @type {View} */
@@ -121,8 +125,7 @@ class TaskPage {
     const before = JSON.stringify(this.#question.data);
     await this.#question.refresh({ task_id });
     if (this.#isGone) {
-      await import('../parts/gone.js')
-        .then(part => (this.#gone ??= new part.GoneTask({ task_id })).refresh(), ignore);
+      await this.#loadGone();
       return;
     }
     const task = this.#question.data;
@@ -130,10 +133,23 @@ class TaskPage {
     await Promise.all([
       this.#loadParts(usually),
       this.#loadChanges(how),
+      task?.queue && this.#queues[usually](),
       this.#past && this.#loadPast(),
       this.#runs[how]({ task_id, limit: this.#limit }),
       import('../parts/task-details.js').then(part => (this.#details ??= new part.Details()).load(task, how), ignore),
     ]);
+  }
+
+  /** The number can also be the name of a task. */
+  async #loadGone() {
+    const [id, address] = [this.#id, location.href];
+    const isName = id.length < MinIdDigits;
+    const named = (isName || !this.#gone) && await get('queryTask', { name: id }).catch(ignore);
+    if (named && location.href === address) {
+      return navigate(`/tasks/${named.task_id}${location.search}`, 'replaceState');
+    }
+    return import('../parts/gone.js')
+      .then(part => (this.#gone ??= new part.GoneTask(isName ? { name: id } : { task_id: id })).refresh(), ignore);
   }
 
   /** These parts are loaded only for the tasks that have them. @param {How} how */
@@ -176,6 +192,7 @@ class TaskPage {
     const urgent = this.#attention.find(task, known);
     return [
       drawHeader(task, known, view, this.#changesPart?.drawPause),
+      drawPausedQueue(this.#queues.data?.queues.find(queue => queue.name === task.queue), view),
       this.#attention.draw(task, urgent),
       drawBackfill(task, view),
       hasGrid(task) && this.#grid?.draw(task, view),
@@ -232,6 +249,12 @@ const actionsOf = (task, { after }) => ({
   again: run => after(runAgain(task, run)),
   cancel: run => after(cancel(task, run)),
 });
+
+/** @param {Queue | undefined} queue @param {View} view */
+const drawPausedQueue = (queue, { after }) => queue?.paused && h('div', { key: 'queue', class: 'job stuck' },
+  h('strong', {}, text.task.queuePaused(queue.name)),
+  may.operate && h('div', { class: 'buttons' },
+    drawAction(after, text.action.resumeQueue, () => resumeQueue(queue.name))));
 
 /** @param {Task} task @param {View} view */
 const drawBackfill = ({ backfill: own }, { after }) => own && !own.end_time

@@ -10,6 +10,7 @@ import { areMany, drawCounting, drawFamilies, FamilyCount } from '../parts/famil
 import {
   drawHistory, drawProgress, drawSchedule, drawState, errorOf, linkTo, nameOf, needsRepair,
 } from '../parts/runs.js';
+import { termsOf, withoutTag } from '../parts/search-terms.js';
 
 const PageSize = 50;
 const MostInOneCall = 1000;
@@ -19,9 +20,6 @@ const Repeating = 1;
 
 /** The id of a task, or of one of its runs. */
 const Id = /^\s*(\d{15,19})(-\d+)?\s*$/;
-
-/** Such as tenant:4. A URL is no tag. */
-const Tag = /^[^\s:/]+:[^/]/;
 
 /** Milliseconds without a key, after which the history is searched. */
 const TypingPause = 250;
@@ -34,20 +32,8 @@ const LastRunFailed = 'last_run_failed';
  * @extends {Question<'listTasks'>}
  */
 class Search extends Question {
-  /** The tag that the typed text is, or empty. A search for tenant:4 then leaves out tenant:42. */
-  #tag = '';
-
-  /** @param {Record<string, any>} filter */
-  withExactTag(filter) {
-    return this.#tag && this.#tag === filter.q && !filter.tag ? { ...filter, q: '', tag: this.#tag } : filter;
-  }
-
   /** @override @param {Record<string, any>} parameters */
-  async *answers({ limit, ...typed }) {
-    const mayBeTag = Tag.test(typed.q ?? '') && typed.q !== this.#tag;
-    if (mayBeTag && (await get('listTasks', { tag: typed.q, limit: 1 })).tasks.length > 0) this.#tag = typed.q;
-    const filter = this.withExactTag(typed);
-
+  async *answers({ limit, ...filter }) {
     /** @type {Task[]} */
     const tasks = [];
     const owner = Id.test(filter.q ?? '') && await findTask({ task_id: filter.q.match(Id)[1] });
@@ -90,7 +76,13 @@ export function open() {
   let isListFolded = false;
 
   /** The search. It is also in the address, so that it can be shared. */
-  const wanted = Object.fromEntries(new URLSearchParams(location.search));
+  const given = new URLSearchParams(location.search);
+  const wanted = Object.fromEntries([...given].filter(([name]) => name !== 'tag'));
+
+  /** The tags that were clicked. A task must have all of them, and the typed ones. */
+  let clicked = given.getAll('tag').filter(Boolean);
+  const terms = () => termsOf(wanted.q ?? '');
+  const tags = () => [...new Set([...clicked, ...terms().tags])];
 
   /** @type {Map<string, Task>} By id. They stay selected when the list changes, but not in a new search. */
   const selected = new Map();
@@ -98,12 +90,15 @@ export function open() {
   /** Whether all tasks that match are selected, also those that are not shown. */
   let isAllSelected = false;
 
+  /** @type {Set<string>} The ids that were taken out of all that match. */
+  const except = new Set();
+
   /** @type {Task[]} */
   let shown = [];
   let lastToggled = '';
 
   const common = () => ({
-    tag: wanted.tag, queue: wanted.queue, calendar: wanted.calendar, set: wanted.set, paused_by: wanted.paused_by,
+    tag: tags(), queue: wanted.queue, calendar: wanted.calendar, set: wanted.set, paused_by: wanted.paused_by,
     ...wanted.state === LastRunFailed ? { last_run: 'failed' } : { state: wanted.state },
   });
 
@@ -119,7 +114,7 @@ export function open() {
     if (isListFolded && !isAllSelected) select([...selected.values()].filter(task => task.type !== Repeating), false);
   };
   const matching = () => ({
-    ...common(), q: wanted.q?.trim(), type: wanted.type, family: wanted.family, match: wanted.match,
+    ...common(), q: terms().q, type: wanted.type, family: wanted.family, match: wanted.match,
   });
   const filter = () => ({ ...matching(), ...isFolded() && { type: Repeating }, order: wanted.order, limit: size });
 
@@ -136,7 +131,8 @@ export function open() {
     if (!typed) return;
     await search();
     const tasks = list.data?.tasks ?? [];
-    const found = tasks.length === 1 ? tasks[0] : tasks.find(task => task.name === typed);
+    const found = tasks.length === 1 ? tasks[0]
+      : tasks.find(task => task.name === typed) ?? (terms().tags.length > 0 ? await findTask({ name: typed }) : null);
     const [, taskId, runNumber] = typed.match(Id) ?? [];
     if (wanted.q.trim() !== typed) return;
     if (runNumber && (found ? found.task_id === taskId : tasks.length === 0)) await navigate(`/runs/${typed}`);
@@ -148,12 +144,13 @@ export function open() {
   let pastTimer = 0;
 
   const searchPast = async () => {
-    const [typed, tasks] = [wanted.q?.trim() ?? '', list.data?.tasks ?? []];
+    // The history has no tags, so it would find the runs of other tasks.
+    const [typed, tasks] = [tags().length > 0 ? '' : terms().q, list.data?.tasks ?? []];
     const id = typed.match(Id)?.[1];
     if (!typed || tasks.some(task => task.name === typed || task.task_id === id)) return;
     const found = await openHistory();
     await found?.ask(id ? { task_id: id } : { q: typed });
-    if (typed === wanted.q?.trim()) past = found ?? null;
+    if (typed === terms().q) past = found ?? null;
     redraw();
   };
 
@@ -174,11 +171,31 @@ export function open() {
     past = undefined;
     size = PageSize;
     release('tasks');
-    const given = Object.entries(wanted).filter(([, value]) => value);
-    history.replaceState(null, '', `?${new URLSearchParams(given)}`);
+    const parameters = [...Object.entries(wanted).filter(([, value]) => value), ...clicked.map(tag => ['tag', tag])];
+    history.replaceState(null, '', `?${new URLSearchParams(parameters)}`);
     search();
     loadFamilies('ask');
   };
+
+  /** @param {string} tag @param {boolean} adds */
+  const wantTag = (tag, adds) => {
+    clicked = [...clicked.filter(other => other !== tag), ...adds ? [tag] : []];
+    want('q', adds ? wanted.q : withoutTag(wanted.q ?? '', tag));
+  };
+
+  /** @param {string} label @param {string} value @param {() => void} remove */
+  const drawChip = (label, value, remove) => h('button', {
+    key: `${label} ${value}`, class: 'chip', 'aria-label': words.without(value), onclick: remove,
+  }, h('small', {}, label, ' '), value, ' ×');
+
+  /** Every filter that has no list of its own. A text is one too, where it could be taken for a tag. */
+  const drawChips = () => [
+    tags().map(tag => drawChip(words.filters.tag, tag, () => wantTag(tag, false))),
+    terms().q && (tags().length > 0 || /[:：]/.test(terms().q))
+      && drawChip(words.filters.q, terms().q, () => want('q', terms().tags.join(' '))),
+    /** @type {const} */ (['family', 'match', 'calendar', 'set', 'paused_by'])
+      .map(name => wanted[name] && drawChip(words.filters[name], wanted[name], () => want(name, ''))),
+  ];
 
   /** @param {'state' | 'type' | 'queue' | 'order'} name @param {Record<string, string>} choices */
   const drawChoice = (name, choices) => h('select', {
@@ -195,16 +212,15 @@ export function open() {
 
   /** @param {import('../parts/bulk.js').Action} action @param {boolean} [asksForNote] */
   const change = (action, asksForNote) => act(tasks =>
-    changeMany(action, { ...isAllSelected ? { filter: list.withExactTag(matching()) } : { tasks }, asksForNote }));
+    changeMany(action, { ...isAllSelected ? { filter: matching(), except } : { tasks }, asksForNote }));
 
   /** @param {Task} task */
-  const isSelected = task => isAllSelected || selected.has(task.task_id);
+  const isSelected = task => isAllSelected ? !except.has(task.task_id) : selected.has(task.task_id);
 
   /** @param {Task[]} tasks @param {boolean} adds */
   const select = (tasks, adds) => {
-    if (isAllSelected) shown.forEach(task => selected.set(task.task_id, task));
-    isAllSelected = false;
     tasks.forEach(task => adds ? selected.set(task.task_id, task) : selected.delete(task.task_id));
+    if (isAllSelected) tasks.forEach(task => adds ? except.delete(task.task_id) : except.add(task.task_id));
     redraw();
   };
 
@@ -223,6 +239,7 @@ export function open() {
 
   const selectNone = () => {
     selected.clear();
+    except.clear();
     isAllSelected = false;
     redraw();
   };
@@ -240,7 +257,7 @@ export function open() {
     })),
     h('td', {}, linkTo(task),
       Object.entries(task.tags ?? {}).map(tag => tag.join(':')).map(tag =>
-        h('button', { class: 'tag wide-only', onclick: () => want('tag', tag) }, tag)),
+        h('button', { class: 'tag wide-only', onclick: () => wantTag(tag, true) }, tag)),
       !task.name && !task.title && drawBody(task),
       task.slowdown
         && h('p', { class: 'warning' }, words.slower(duration(task.slowdown.duration), duration(task.slowdown.usual))),
@@ -253,7 +270,8 @@ export function open() {
       : drawProgress(task.current_run) || drawState(task)));
 
   const drawSelection = () => h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },
-    h('span', {}, isAllSelected ? words.allSelected : words.selected(number(selected.size))),
+    h('span', {}, !isAllSelected ? words.selected(number(selected.size))
+      : except.size > 0 ? words.allBut(number(except.size)) : words.allSelected),
     !isAllSelected && (list.data?.next_cursor || isFolded())
       && h('button', { key: 'all', class: 'plain', onclick: selectMatching }, words.selectMatching),
     [...selected.values()].some(task => needsRepair(task.next_repair))
@@ -267,7 +285,11 @@ export function open() {
 
   /** A task that is gone can still be in the history. */
   const drawNothing = () => {
-    const isSearching = list.data?.complete === false || wanted.q?.trim() && past === undefined;
+    if (terms().tags.length > 0 && list.data?.complete !== false) {
+      return h('p', { class: 'nothing' }, words.noneTagged, ' ',
+        h('button', { onclick: () => want('q', `"${wanted.q.trim()}"`) }, words.asText));
+    }
+    const isSearching = list.data?.complete === false || terms().q && tags().length === 0 && past === undefined;
     const isOnlyPast = past?.data?.runs.length;
     return h('p', { class: 'nothing' }, isSearching ? words.searching : isOnlyPast ? words.onlyPast : words.noneFits);
   };
@@ -279,10 +301,11 @@ export function open() {
       (list.data ? list.refresh(filter()) : search()).then(() => loadFamilies('refresh')),
     ]),
     draw() {
-      const known = (queues.data?.queues ?? []).map(({ name }) => [name, name]);
+      const known = [...queues.data?.queues ?? [], ...wanted.queue ? [{ name: wanted.queue }] : []]
+        .map(({ name }) => [name, name]);
       const tasks = shown = holdStill('tasks', list.data?.tasks ?? [], task => task.task_id);
       const isEmpty = list.data && tasks.length === 0 && !isFolded();
-      if (isEmpty && Object.values(wanted).every(value => !value)) return drawFirstTask();
+      if (isEmpty && clicked.length === 0 && Object.values(wanted).every(value => !value)) return drawFirstTask();
       return [
         h('h1', { class: 'hidden' }, words.title),
         h('search', { class: 'toolbar' },
@@ -294,12 +317,10 @@ export function open() {
               if (event.key === 'Enter' && !event.isComposing) openResult();
             },
           }),
-          ['family', 'match', 'tag', 'calendar', 'set', 'paused_by'].map(name => wanted[name] && h('button', {
-            'aria-label': words.without(wanted[name]), onclick: () => want(name, ''),
-          }, wanted[name], ' ×')),
+          drawChips(),
           drawChoice('state', words.states),
           drawChoice('type', words.types),
-          known.some(([name]) => name !== 'default')
+          (wanted.queue || known.some(([name]) => name !== 'default'))
             && drawChoice('queue', { '': words.anyQueue, ...Object.fromEntries(known) }),
           drawChoice('order', words.orders)),
         list.error && h('p', { class: 'error', role: 'alert' }, list.error),
@@ -309,7 +330,8 @@ export function open() {
             may.operate && h('td', {}, h('input', {
               type: 'checkbox', checked: tasks.every(isSelected),
               'aria-label': words.selectShown,
-              onchange: (/** @type {any} */ event) => select(tasks, event.target.checked),
+              onchange: (/** @type {any} */ { target }) =>
+                isAllSelected && !target.checked ? selectNone() : select(tasks, target.checked),
             })),
             h('th', {}, words.name),
             h('th', { class: 'schedule wide-only' }, words.schedule),
@@ -323,7 +345,7 @@ export function open() {
           h('ul', { class: 'lines' },
             isCounting() && drawCounting(),
             drawFamilies(families.data, FamiliesShown, location.search.replace('?', '&')))),
-        selected.size > 0 && drawSelection(),
+        (selected.size > 0 || isAllSelected) && drawSelection(),
       ];
     },
   };

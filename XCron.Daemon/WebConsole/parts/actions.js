@@ -1,7 +1,7 @@
 // What people do to tasks and runs. What can be undone is done at once, with a way back. Everything else asks first,
 // and whatever sends a callback says for which task, for which time, and how many.
 
-import { post } from '../core/api.js';
+import { get, post } from '../core/api.js';
 import { exact, now, number, text, textOf } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { knownZone } from '../core/zones.js';
@@ -85,10 +85,25 @@ export const resume = task => isPausedByRestore(task) ? changeMany('resume', { t
   });
 
 /** @param {string} name */
-export async function resumeQueue(name) {
-  const undo = () => attempt('setQueue', { name, paused: true });
-  if (await attempt('setQueue', { name, paused: false })) say(text.done.resumed(name), { undo });
+export async function hasQueue(name) {
+  /** @type {Answers['listQueues']} */
+  const { queues } = await get('listQueues');
+  return queues.some(queue => queue.name === name);
 }
+
+/** setQueue would create a deleted queue again. @param {string} name @param {object} fields @throws {Error} */
+export async function changeQueue(name, fields) {
+  if (!await hasQueue(name)) throw new Error(text.queues.isGone(name));
+  return post('setQueue', { name, ...fields });
+}
+
+/** @param {string} name @param {boolean} paused @returns {Promise<void>} */
+export const pauseQueue = (name, paused) => changeQueue(name, { paused }).then(
+  () => say((paused ? text.done.paused : text.done.resumed)(name), { undo: () => pauseQueue(name, !paused) }),
+  sayFailure);
+
+/** @param {string} name */
+export const resumeQueue = name => pauseQueue(name, false);
 
 /** @param {Known} task @param {{ missed?: number, runs_now?: string }} answer */
 function effectOfResume(task, { missed, runs_now: start }) {

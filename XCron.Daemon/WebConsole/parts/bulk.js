@@ -25,6 +25,7 @@ const Many = 1000;
  * @property {Known[]} [tasks]
  * @property {Run[]} [runs]
  * @property {Record<string, any>} [filter]
+ * @property {Set<string>} [except] The ids of tasks that match the filter, and are left alone.
  * @property {Finding} [found] The problem that the filter is from.
  * @property {boolean} [asksForNote] Of a pause.
  */
@@ -34,17 +35,32 @@ export async function changeMany(action, selection) {
   // The undo of a pause must not resume a task that had been paused until some time.
   const tasks = selection.tasks?.filter(task => action !== 'pause' || !task.paused || isPausedByRestore(task));
   const repair = ['retry', 'dismiss'].includes(action) && { skip_healthy: true };
-  const request = { action, ...repair, ...fieldsOf({ ...selection, tasks }) };
+  const matching = { action, ...repair, ...fieldsOf({ ...selection, tasks }) };
+  const task_ids = selection.except?.size ? await idsOf(matching, selection.except) : undefined;
+  if (task_ids?.length === 0) {
+    say(words.nothing, { kind: 'warning' });
+    return false;
+  }
+  const request = task_ids ? { action, ...repair, task_ids } : matching;
   const plan = await postShown('changeTasks', { ...request, dry_run: true });
   const change = new Change(request, { ...selection, tasks }, plan);
   return change.run();
+}
+
+/** The tasks that a request would change, without some. @param {object} request @param {Set<string>} except */
+async function idsOf(request, except) {
+  /** @type {Answer} */
+  const { task_ids = [] } = await postShown('changeTasks', { ...request, dry_run: true, list_ids: true });
+
+  // An element begins with the id, and goes on with the revision of its task.
+  return task_ids.map(element => element.match(/^\d+/)?.[0] ?? element).filter(id => !except.has(id));
 }
 
 /** @param {Selection} selection */
 function fieldsOf({ tasks, runs, filter = {} }) {
   if (tasks) return { task_ids: tasks.map(task => task.task_id) };
   if (runs) return { run_ids: runs.map(idOf) };
-  const given = Object.entries(filter).filter(([, value]) => value);
+  const given = Object.entries(filter).filter(([, value]) => value && value.length !== 0);
   return given.length > 0 ? Object.fromEntries(given) : { all_tasks: true };
 }
 

@@ -1,7 +1,5 @@
 // A calendar while it is edited. Dates are written as "2026-10-01".
 
-import { readDays } from './calendar-files.js';
-
 export const Weekdays = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
 
 /** @param {string} date @returns {number} 0 for a Monday. */
@@ -57,35 +55,21 @@ export class Draft {
   }
 
   /**
-   * Adds the days of files. A later year's file can change the December before it, so it comes later. Lists come last.
-   * @param {File[]} files @returns What they have. @throws {Error} Nothing is changed then.
+   * Takes over the days that the node has merged from files.
+   * @param {NonNullable<Answers['readHolidays']['calendar']>} loaded @returns {string[]} The dates that this changes.
    */
-  async load(files) {
-    const read = await Promise.all(files.map(readDays));
+  take(loaded) {
     const before = this.request;
-    read.sort((one, other) => (one.through ?? 'list').localeCompare(other.through ?? 'list'));
-    for (const { days, through } of read) {
-      for (const [date, list] of days) {
-        if (this.stored[list].includes(date)) this.#days.delete(date);
-        else this.#days.set(date, list);
-      }
-      if (days.length > 0 && through && through > (this.request.through ?? '')) this.settings.through = through;
+
+    /** @param {string} date @param {{ off: string[], on: string[] }} calendar */
+    const listOf = (date, { off, on }) => off.includes(date) ? 'off' : on.includes(date) ? 'on' : '';
+    const dates = [...new Set([...before.off, ...before.on, ...loaded.off, ...loaded.on])]
+      .filter(date => listOf(date, loaded) !== listOf(date, before)).sort();
+    for (const date of dates) {
+      if (listOf(date, loaded) === listOf(date, this.stored)) this.#days.delete(date);
+      else this.#days.set(date, listOf(date, loaded));
     }
-    const loaded = read.flatMap(({ days }) => days.map(([date]) => date));
-    this.#extend(before.through ? loaded : [...loaded, ...before.off, ...before.on]);
-    return read;
-  }
-
-  /** Moves the end so that dates count, by the rules of CalendarEnd.cs. @param {string[]} dates */
-  #extend(dates) {
-    const end = this.request.through ?? '';
-    const later = dates.filter(date => date > end).sort();
-    const last = later.at(-1);
-    if (!last) return;
-
-    // Single days of a later year must not put off the alert. The page says that they do not count yet.
-    const months = new Set(later.map(date => date.slice(5, 7)));
-    if (parseInt(last) > parseInt(end) && later[0] > addDays(end, 31) && months.size < 3) return;
-    this.settings.through = last.slice(5) >= '10' ? `${last.slice(0, 4)}-12-31` : last;
+    if (loaded.through !== before.through) this.settings.through = loaded.through;
+    return dates;
   }
 }

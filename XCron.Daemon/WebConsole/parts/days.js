@@ -112,12 +112,13 @@ function drawChosen(task, { unix, run, isForgotten, waits }, owed, view) {
     : run?.status === 'ok' ? may.write && drawButton(runAgain, text.action.again)
     : run && statusOf(run) === 'retrying' ? drawRemedies(task, run, view.after)
     : task.in_order && run?.repair === 'wait' ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
-    : run ? isRetriable(run) && [
+    : run ? isRetriable(run) && (may.write || needsRepair(run)) && [
       drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),
       needsRepair(run) && drawButton(() => dismiss(task, [wanted]), text.action.dismiss),
     ]
     : waits ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
-    : !isComing && !task.predecessor && task.type === 1 && !isManual(task) && drawButton(retry, text.send.makeUp);
+    : may.write && !isComing && !task.predecessor && task.type === 1 && !isManual(task)
+      && drawButton(retry, text.send.makeUp);
 
   return h('section', { key: 'chosen', class: 'job chosen' },
     h('header', {},

@@ -27,6 +27,8 @@ export async function dismiss(task, runs) {
 
   // The next steps of a chain in order still owe the time, and block it. So the person must say what becomes of them.
   const blocksChain = Boolean(task.in_order && task.followers);
+  const nextSteps = !task.followers ? '' : blocksChain ? words.blocksChain
+    : task.watched ? words.nextStepsOwe : words.nextStepsNever;
   const times = { [isOne ? 'scheduled_time' : 'until']: unix };
   const step = await planOf(task, 'step', times);
   const others = await Promise.allSettled(reachesOf(task, isOne).map(one => planOf(task, one, times)));
@@ -36,12 +38,13 @@ export async function dismiss(task, runs) {
   /** @param {typeof step} plan */
   const drawReach = plan => h('label', { class: 'check' },
     h('input', { type: 'radio', name: 'reach', checked: plan === chosen, onclick: () => { chosen = plan; } }),
-    words.reaches[plan.reach] + (plan === step && blocksChain ? words.blocksChain : ''));
+    words.reaches[plan.reach] + (plan === step ? nextSteps : ''));
   const ending = blocksChain ? words.neverSentInChain : task.in_order ? words.neverSent : words.endsRetries;
   const { choice, note } = await askFirst(() => ({
     title: words.dismissTitle(number(Math.max(step.answer.dismissed, countOf(runs))), nameOf(task)),
     loss: [(isOne ? words.one : words.until)(when) + ending, ...step.answer.preview?.effects ?? []].join(' '),
     lines: isOne ? workOf(last) : [],
+    warning: plans.length === 1 && nextSteps.trim(),
     fields: plans.length > 1 && plans.map(drawReach),
     isBlocked: !chosen,
     note: words.note,
@@ -56,8 +59,10 @@ export async function dismiss(task, runs) {
   /** @type {Answers['dismissRun']} */
   const answer = await post('dismissRun', { ...chosen.request, plan: chosen.answer.plan, note: note || undefined });
   if (answer.dismissed || !answer.warnings) {
-    const left = task.watched && !answer.steps ? words.left(number(answer.outstanding)) : '';
-    say(words.dismissed(number(answer.dismissed)) + left);
+    // The count is that of this step alone.
+    const left = task.watched && !answer.steps && !task.followers ? words.left(number(answer.outstanding)) : '';
+    const isOfOneStep = chosen === step && nextSteps;
+    say(words.dismissed(number(answer.dismissed)) + (isOfOneStep ? words.inThisStep + nextSteps : left));
   }
   if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
 }

@@ -105,7 +105,7 @@ export function drawRunButton(run, isLast, actions) {
   }
   const action = isRetriable(run) ? 'retry' : 'again';
   const label = text.action[run.dismissed ? 'sendAnyway' : action];
-  return isLast && (may.write || action === 'retry')
+  return isLast && (may.write || needsRepair(run))
     && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);
 }
 

@@ -8,8 +8,9 @@ import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/run-now.js';
 import { attempt, firstOf, named } from './actions.js';
 import { choice, textArea } from './form.js';
+import { retry } from './on-demand.js';
 import { nameOf } from './runs.js';
-import { valuesOf } from './task-request.js';
+import { switchBody, valuesOf } from './task-request.js';
 
 /** @typedef {import('./actions.js').Known} Known */
 /** @typedef {import('./task-request.js').Values} Values */
@@ -29,6 +30,11 @@ export async function askAndRun(tasks) {
   const refusals = results.flatMap((result, index) =>
     result.status === 'rejected' ? [nameOf(tasks[index]) + text.colon + result.reason.message] : []);
   if (starts.length === 0) {
+    // The run that waits for its retry is what the reader wants sent. The question says "Try now".
+    const [[only], [result]] = [tasks, results];
+    const isRetrying = result.status === 'rejected' && result.reason.reason === 'run_in_progress';
+    const waiting = tasks.length === 1 && isRetrying && only.next_attempt_time && only.current_run;
+    if (waiting) return retry(only, waiting).then(() => false);
     sayFailure(firstOf(refusals).join(' '));
     return false;
   }
@@ -39,16 +45,20 @@ export async function askAndRun(tasks) {
   }
   if (!await confirmLoss(questionOf(starts, refusals))) return false;
 
-  const answers = await Promise.all(starts.map(({ call, request }) => attempt(call, request)));
+  const answers = await Promise.all(starts.map(async ({ task, call, request }) => await attempt(call, request)
+    && (!isResumed(task, call) || attempt('resumeTask', { task_id: task.task_id }))));
   const started = starts.filter((_, index) => answers[index]).map(start => start.task);
   if (started.length > 0) say(text.done.started(named(started)));
   return started.length > 0;
 }
 
+/** A paused order cannot run before it is resumed. @param {Known} task @param {string} call */
+const isResumed = (task, call) => call === 'updateTask' && task.state === 'paused';
+
 /** @param {Known} task @param {object} [fields] Only for the dry run. @returns {Promise<Start>} */
 async function planOf(task, fields) {
   const { task_id } = task;
-  if (task.type === OneTime && task.state === 'scheduled') {
+  if (task.type === OneTime && (task.state === 'scheduled' || task.state === 'paused' && task.run_count === 0)) {
     const { revision } = await get('queryTask', { task_id });
     return { task, call: 'updateTask', request: { task_id, format: '+0s', if_revision: revision } };
   }
@@ -61,6 +71,8 @@ async function planOf(task, fields) {
 function questionOf(starts, refusals = []) {
   const added = starts.filter(start => start.plan).length;
   const moved = starts.length - added;
+  const paused = starts.filter(({ task, call }) => isResumed(task, call))
+    .map(({ task }) => words.resumes(nameOf(task)));
   const warnings = starts.flatMap(({ task, plan }) =>
     (plan?.warnings ?? []).map(warning => starts.length > 1 ? nameOf(task) + text.colon + warning : warning));
   return {
@@ -71,7 +83,7 @@ function questionOf(starts, refusals = []) {
       ...starts.length === 1 ? starts[0].plan?.preview?.effects ?? [] : [words.ownLimits],
     ].filter(Boolean).join(' '),
     lines: starts.length > 1 ? firstOf(starts.map(start => nameOf(start.task))) : [],
-    warning: firstOf([...refusals, ...warnings]).join(' '),
+    warning: firstOf([...refusals, ...paused, ...warnings]).join(' '),
     action: text.action.run,
   };
 }
@@ -88,7 +100,7 @@ async function askWithBody(plain, withBody) {
   const form = {
     values: stored,
     set(name, value) {
-      form.values = { ...form.values, [name]: value };
+      form.values = { ...form.values, ...name === 'sends' ? switchBody(form.values, value) : { [name]: value } };
       problem = '';
     },
   };

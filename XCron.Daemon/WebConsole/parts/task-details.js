@@ -2,7 +2,7 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, duration, now, number, text, time } from '../core/language.js';
+import { dateAndClock, exactDuration, now, number, text, time } from '../core/language.js';
 import { fromWallTime, readerZone, zone } from '../core/zones.js';
 import { drawCurl } from './curl.js';
 import { retry } from './on-demand.js';
@@ -31,7 +31,7 @@ export class Details {
     return h('aside', {},
       isRepeating && task.next_run_time && drawTimes(this.#times),
       drawFacts(task),
-      isRepeating && !isManual(task) && may.operate && drawMakeUp(task, this),
+      isRepeating && !isManual(task) && may.write && drawMakeUp(task, this),
       drawCurl(text.task.request, 'createTask', requestOf(valuesOf(task), task)));
   }
 }
@@ -70,20 +70,25 @@ function drawFacts(task) {
   const facts = [
     [words.schedule, task.type === Repeating
       && [h('code', {}, task.format), !task.predecessor && [' ', task.timezone]]],
+    [words.startAt, time(task.start_at, dateAndClock)],
+    [words.endAt, time(task.end_at, dateAndClock)],
+    [words.maxRuns, task.max_runs && number(task.max_runs)],
+    [words.deadline, task.deadline && exactDuration(task.deadline)],
+    [words.jitter, task.jitter && exactDuration(task.jitter)],
     [words.calendar, task.calendar
       && h('a', { class: 'name', href: `/calendars?name=${encodeURIComponent(task.calendar)}` }, task.calendar)],
     [words.queue, task.queue && h('a', { class: 'name', href: '/queues' }, task.queue)],
-    [words.doneWithin, task.done_within ? duration(task.done_within) : task.watched && words.inherited],
+    [words.doneWithin, task.done_within ? exactDuration(task.done_within) : task.watched && words.inherited],
     [words.mustSucceed, task.in_order ? words.inOrder : task.only_latest && words.onlyLatest],
     [words.needs, task.needs?.join(', ')],
     [words.dismissedUntil, time(task.dismissed_until, dateAndClock)],
-    [words.timeout, duration(task.callback.timeout)],
+    [words.timeout, exactDuration(task.callback.timeout)],
     [words.attempts, task.retry.max_attempts],
-    [words.retryFor, !task.in_order && task.retry.for && duration(task.retry.for)],
+    [words.retryFor, !task.in_order && task.retry.for && exactDuration(task.retry.for)],
     [words.expect, typeof task.callback.expect === 'string' && h('code', {}, task.callback.expect)],
     [words.okStatus, task.callback.ok_status?.join(', ')],
-    [words.jobTimeout, task.async && duration(task.async.timeout)],
-    [words.heartbeat, task.async?.heartbeat && duration(task.async.heartbeat)],
+    [words.jobTimeout, task.async && exactDuration(task.async.timeout)],
+    [words.heartbeat, task.async?.heartbeat && exactDuration(task.async.heartbeat)],
     [words.mustReport, task.async?.must_report && words.report],
     [words.counts, [
       words.countsOf(number(task.run_count), number(task.fail_count)),

@@ -59,12 +59,19 @@ const names = { ...numbers, read: (/** @type {string} */ text) => text.split(/[,
 
 /** "name: value", one a line. A line that was not edited keeps its spaces. @type {Kind} */
 const pairs = {
-  read: (text, stored = {}) => Object.fromEntries(text.split('\n').filter(line => line.trim()).map(line => {
-    const colon = line.indexOf(':');
-    if (colon < 1) throw new SyntaxError(line);
-    return Object.entries(stored).find(pair => pair.join(': ') === line)
-      ?? [line.slice(0, colon).trim(), line.slice(colon + 1).trim()];
-  })),
+  read(text, stored = {}) {
+    const read = text.split('\n').filter(line => line.trim()).map(line => {
+      const colon = line.indexOf(':');
+      if (colon < 1) throw new SyntaxError(line);
+      return Object.entries(stored).find(pair => pair.join(': ') === line)
+        ?? [line.slice(0, colon).trim(), line.slice(colon + 1).trim()];
+    });
+
+    // An object would keep only the last one. The API judges names that differ in case.
+    const twice = read.find(([name], place) => read.findIndex(([other]) => other === name) < place);
+    if (twice) throw new Unreadable('', twice[0]);
+    return Object.fromEntries(read);
+  },
   show: value => Object.entries(value).map(pair => pair.join(': ')).join('\n'),
 };
 
@@ -152,10 +159,11 @@ export const nameAt = path =>
 
 /** The text of a field is not in the syntax of its kind. */
 export class Unreadable extends Error {
-  /** @param {string} field */
-  constructor(field) {
+  /** @param {string} field @param {string} [twice] The name that two of its lines have. */
+  constructor(field, twice) {
     super(field);
     this.field = field;
+    this.twice = twice;
   }
 }
 
@@ -196,11 +204,18 @@ export function requestOf(values, task = {}) {
     try {
       const isAsStored = kind !== period && stored !== undefined && value === kind.show(stored);
       put(request, name, isAsStored ? stored : kind.read(value, stored));
-    } catch {
-      throw new Unreadable(name);
+    } catch (failure) {
+      throw new Unreadable(name, failure instanceof Unreadable ? failure.twice : undefined);
     }
   }
   return request;
+}
+
+/** What was typed stays when it is to be sent in the other way. @param {Values} values @param {string} sends */
+export function switchBody(values, sends) {
+  const typed = values[values.sends];
+  const isEmpty = typed === (Fields[values.sends].usual ?? '');
+  return { sends, [sends]: isEmpty ? Fields[sends].usual ?? '' : typed };
 }
 
 /** What updateTask is to change; null resets a field. @param {any} before A request. @param {any} after Another. */

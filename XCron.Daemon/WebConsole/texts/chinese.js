@@ -13,6 +13,7 @@ export const chinese = {
   draft: { title: '不保存就离开？', loss: '在此输入的内容将会丢失。', action: '离开' },
   limited: names => `此密钥仅限以 ${names} 开头的名称`,
   noAnswer: '节点没有响应。重试之前，请先确认操作是否已经完成。',
+  notLoaded: '节点没有响应，没有做任何操作。请在节点恢复后刷新页面。',
   undo: '撤销',
   close: '关闭',
   cancel: '取消',
@@ -229,6 +230,10 @@ export const chinese = {
     searching: '正在搜索…',
     noneFits: '没有符合条件的任务。',
     onlyPast: '现在没有这样的任务，下面是历史记录中的结果。',
+    noneTagged: '没有任务恰好带有这些标签。',
+    asText: '改为按文本搜索',
+    filters: { tag: '标签', q: '包含', family: '任务族', match: '名称形如', calendar: '日历', set: '任务集', paused_by: '暂停者' },
+    allBut: count => `已选择全部符合条件的任务，其中 ${count} 个除外`,
     without: filter => `去掉筛选条件 ${filter}`,
     select: name => `选择 ${name}`,
     selectShown: '选择显示的全部任务。按住 Shift 点击任务可连续选择',
@@ -286,6 +291,12 @@ export const chinese = {
     created: '创建时间',
     tags: '标签',
     set: '任务集',
+    startAt: '不早于',
+    endAt: '不晚于',
+    maxRuns: '执行次数',
+    deadline: '最晚开始',
+    jitter: '错开',
+    queuePaused: queue => `它的队列 ${queue} 已暂停。恢复队列之前不会发送任何执行。`,
     managed: set => `由 apply 管理，属于任务集 ${set}。在这里做的编辑会被下一次 apply 覆盖。`,
   },
 
@@ -302,6 +313,7 @@ export const chinese = {
   },
 
   queues: {
+    isGone: name => `队列 ${name} 已被删除，没有做任何修改。`,
     title: '队列',
   },
 
@@ -377,6 +389,8 @@ export const chinese = {
     removeTitle: host => `移除 ${host}？`,
     removeLoss: '其余节点会接手它的任务。要再次使用该节点，请先清空它的数据目录。',
     removed: host => `已移除 ${host}`,
+    isRemoved: '此节点已不再是成员。以下是它被移除时的成员。',
+    admit: '如果节点之间没有共享密钥，随后还要在某个成员上运行下面的命令，并填入新节点的地址：',
     add: '要添加节点，请在另一台机器上运行，使用相同的 xcron.toml，但去掉 peer_hosts 和 self',
   },
 };

@@ -6,6 +6,9 @@ const english = {
   title: 'New task',
   change: 'Edit task',
   notLoaded: 'This task could not be loaded.',
+  unchanged: 'Nothing was changed.',
+  exists: 'This task exists already, so nothing was created.',
+  beginOn: (day = '') => `Save, and begin on ${day}`,
   saveTitle: 'Save this change?',
   hasWarnings: 'Nothing is saved yet. Read this first:',
   editedMeanwhile: (/** @type {string[]} */ labels) =>
@@ -79,6 +82,9 @@ const chinese = {
   title: '新建任务',
   change: '编辑任务',
   notLoaded: '无法加载这个任务。',
+  unchanged: '没有任何修改。',
+  exists: '这个任务已经存在，没有新建。',
+  beginOn: day => `保存，并从 ${day} 开始`,
   saveTitle: '保存这次修改？',
   hasWarnings: '尚未保存，请先阅读：',
   editedMeanwhile: labels => `任务在你打开表单之后已被修改${labels.length > 0 ? `：${labels.join('、')}` : ''}。`

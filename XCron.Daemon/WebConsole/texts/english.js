@@ -14,6 +14,7 @@ export const english = {
   draft: { title: 'Leave without saving?', loss: 'What you have typed here is lost.', action: 'Leave' },
   limited: (names = '') => `This key is limited to names that begin with ${names}`,
   noAnswer: 'The node did not respond. Check whether the change was made before you try again.',
+  notLoaded: 'The node did not respond, so nothing was done. Reload the page when the node is back.',
   undo: 'Undo',
   close: 'Close',
   cancel: 'Cancel',
@@ -237,6 +238,13 @@ export const english = {
     searching: 'Searching…',
     noneFits: 'No matching tasks.',
     onlyPast: 'No such task exists now. The history says what became of it.',
+    noneTagged: 'No task has exactly these tags.',
+    asText: 'Search for this as text',
+    filters: {
+      tag: 'Tag', q: 'Contains', family: 'Family', match: 'Name like', calendar: 'Calendar', set: 'Set',
+      paused_by: 'Paused by',
+    },
+    allBut: (count = '') => `All that match are selected, except ${count}`,
     without: (filter = '') => `Remove the filter ${filter}`,
     select: (name = '') => `Select ${name}`,
     selectShown: 'Select all that are shown. With Shift, a click on a task selects a range',
@@ -294,6 +302,12 @@ export const english = {
     created: 'Created',
     tags: 'Tags',
     set: 'Set',
+    startAt: 'Not before',
+    endAt: 'Not after',
+    maxRuns: 'Number of runs',
+    deadline: 'Latest start',
+    jitter: 'Spread',
+    queuePaused: (queue = '') => `Its queue ${queue} is paused. No run is sent until the queue is resumed.`,
     managed: (set = '') => `Managed by apply, in the set ${set}. The next apply undoes edits that are made here.`,
   },
 
@@ -311,6 +325,7 @@ export const english = {
 
   queues: {
     title: 'Queues',
+    isGone: (name = '') => `The queue ${name} was deleted meanwhile, so nothing was changed.`,
   },
 
   failures: {
@@ -387,6 +402,8 @@ export const english = {
     removeTitle: (host = '') => `Remove ${host}?`,
     removeLoss: 'The other nodes take over its tasks. To use the node again, empty its data directory first.',
     removed: (host = '') => `Removed ${host}`,
+    isRemoved: 'This node is no longer a member. These were the members when it was removed.',
+    admit: 'If the nodes have no shared secret, then run this on a member, with the address of the new node: ',
     add: 'To add a node, run this on another machine, with the same xcron.toml but without peer_hosts and self',
   },
 };

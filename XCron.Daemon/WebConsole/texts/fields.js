@@ -127,6 +127,7 @@ const englishMistakes = {
   incomplete: 'This is not a complete number or date.',
   body: 'The body cannot be read. Check its brackets, quotes and commas, or choose “Text”.',
   expect: 'The expected response cannot be read. Check its brackets, quotes and commas.',
+  twice: (name = '') => `“${name}” is there twice. Keep one line for it.`,
   pairs: 'Write each line as “name: value”.',
 };
 
@@ -137,6 +138,7 @@ const chineseMistakes = {
   incomplete: '数字或日期不完整。',
   body: '无法识别请求体。请检查括号、引号和逗号，或改选“文本”。',
   expect: '无法识别预期的响应。请检查括号、引号和逗号。',
+  twice: name => `“${name}”出现了两次，请只保留一行。`,
   pairs: '每行请写成“名称: 值”，使用半角冒号。',
 };
 

@@ -9,6 +9,7 @@ const english = {
   early: (count = '') => count === '1'
     ? 'The one-time task runs now, and not again at its time.'
     : `The ${count} one-time tasks run now, and not again at their times.`,
+  resumes: (what = '') => `${what} is paused. This also resumes it.`,
   ownLimits: 'A run that fails is retried only up to the limit of its task, also if the task is in order.',
   sends: 'What is sent',
   bodies: { body: 'JSON', text: 'Text' },
@@ -23,6 +24,7 @@ const chinese = {
   title: what => `立即执行 ${what}？`,
   now: (count, time) => `将以当前时间 ${time} 新开始 ${count} 次执行。`,
   early: count => `${count} 个一次性任务将立即执行，到原定时间不再执行。`,
+  resumes: what => `${what} 已暂停，此操作会同时恢复它。`,
   ownLimits: '失败的执行只重试到所属任务的上限，按顺序执行的任务也是如此。',
   sends: '发送的内容',
   bodies: { body: 'JSON', text: '文本' },

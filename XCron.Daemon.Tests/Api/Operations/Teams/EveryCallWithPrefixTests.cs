@@ -143,7 +143,7 @@ internal sealed class EveryCallWithPrefixTests
     [
         ApiCalls.Stats, ApiCalls.Timeline, ApiCalls.Targets, ApiCalls.Cluster, ApiCalls.ListAlerts,
         ApiCalls.Backup, ApiCalls.Import, ApiCalls.SetCalendar, ApiCalls.DeleteCalendar, ApiCalls.AddPeer,
-        ApiCalls.RemovePeer, ApiCalls.DrainPeer, ApiCalls.TransferLeader, ApiCalls.AcceptLoss,
+        ApiCalls.RemovePeer, ApiCalls.DrainPeer, ApiCalls.TransferLeader, ApiCalls.AcceptLoss, ApiCalls.ReadHolidays,
     ];
 
     private static IEnumerable<TestCaseData> AllRequests => Requests.SelectMany(static call => call.Value.Select(

@@ -22,12 +22,18 @@ internal sealed class ListChangesOperation(StateAccess state)
     /// <summary>A page ends early when its entries are larger than this.</summary>
     private const int MaxPageBytes = 1024 * 1024;
 
+    private const int MaxSearchChars = 256;
+
     public static readonly FieldTable Parameters = new(
         "",
         [
             TaskKey.IdField with { Doc = "Only changes of this task, which may be deleted." },
             TaskKey.NameField with { Doc = "Only changes of what has or had this name." },
             new("name_prefix", TextKind.Name) { Doc = "Only changes of names that begin with this." },
+            new("q", FieldType.Text, FieldRefusals.Characters(MaxSearchChars))
+            {
+                Doc = "Only changes that have each of these words in a name, the note or the author, in any case.",
+            },
             new("by", FieldType.Text, FieldRefusals.Author) { Doc = "Only changes by this key or address." },
             Field.OfTime("since", "Only changes at this time or later."),
             Field.OfTime("until", "Only earlier changes."),
@@ -39,6 +45,9 @@ internal sealed class ListChangesOperation(StateAccess state)
     public ApiError? Read(QueryValues query, out Query request)
     {
         request = new Query { Prefix = query["name_prefix"] ?? "", By = query["by"] };
+        if (query["q"] is { Length: 0 or > MaxSearchChars } search)
+            return query.Refuse("q", search);
+        request.Words = query["q"]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
         if (query["name_prefix"] is { } prefix && !Names.IsName(Encoding.UTF8.GetBytes(prefix)))
             return query.Refuse("name_prefix", prefix);
         if (query["cursor"] is { } cursor
@@ -93,7 +102,7 @@ internal sealed class ListChangesOperation(StateAccess state)
 
         // If the create of a periodic task is missing, although no filter or page has cut it off, the journal may have
         // dropped it.
-        var isWholeResult = !hasMore && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
+        var isWholeResult = !hasMore && request is { By: null, Words: [], BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
         var lacksCreate = isWholeResult && !hasCreate && IsPeriodic(task);
 
         // The result is complete if the journal has dropped nothing since fromMs. A query by id can ignore the gaps up
@@ -138,7 +147,9 @@ internal sealed class ListChangesOperation(StateAccess state)
         var matchesKey = query.Key == default || isOfTask || names.Any(name => name == query.Key.Name);
         var matchesPrefix =
             names.Append(entry.Name).Any(name => name.StartsWith(query.Prefix, StringComparison.Ordinal));
-        return matchesKey && matchesPrefix;
+        return matchesKey && matchesPrefix && Array.TrueForAll(query.Words, word =>
+            names.Concat([entry.Name, entry.Note, entry.By, entry.User])
+                .Any(text => text.Contains(word, StringComparison.OrdinalIgnoreCase)));
     }
 
     private static bool IsPeriodic(TaskRecord? task) =>
@@ -229,6 +240,7 @@ internal sealed class ListChangesOperation(StateAccess state)
 
     internal sealed class Query
     {
+        public string[] Words = [];
         public TaskKey Key;
         public string Prefix = "";
         public string? By;

@@ -50,6 +50,9 @@ internal sealed class ListAlertsOperation(
         {
             Addresses = targets.Select(static target => target.Name),
 
+            // HashCode has a random seed in each process, so nobody can test guesses of a secret against this.
+            Revision = $"{targets.Aggregate(0, static (hash, target) => HashCode.Combine(hash, target.Hash)):x8}",
+
             // Failing tasks are sorted last before the list is cut. So a flood of failed orders cannot hide a
             // settlement that is not done, or a node that is gone.
             Incidents = open.OrderBy(one => (families.ContainsKey(one), one.Kind == IncidentKind.TaskFailing))

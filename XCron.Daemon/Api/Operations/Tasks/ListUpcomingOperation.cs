@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
@@ -31,6 +32,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             .. TaskFilter.Fields,
             KindFilter.MergeField,
             PageLimit.Field with { Doc = $"For each list. It is at most {MaxStepsOfAllRows} divided by the steps." },
+            ReadConsistency.Parameter,
         ]);
 
     public ApiError? Read(QueryValues query, out Query? request)
@@ -38,32 +40,42 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         var steps = default(TimeSteps);
         var limit = 0;
         var merges = false;
+        var consistency = default(ReadConsistency);
         var error = TaskFilter.Read(query, state.Time, out var filter) ?? KindFilter.ReadMerge(query, out merges)
-            ?? TimeSteps.Read(query, state.NowMs, out steps) ?? PageLimit.Read(query, out limit);
-        request =
-            error is null ? new Query(filter!, steps, Math.Min(limit, MaxStepsOfAllRows / steps.Count), merges) : null;
+            ?? TimeSteps.Read(query, state.NowMs, out steps) ?? PageLimit.Read(query, out limit)
+            ?? ReadConsistency.Read(query, out consistency);
+        request = error is null
+            ? new Query(filter!, steps, Math.Min(limit, MaxStepsOfAllRows / steps.Count), merges, consistency)
+            : null;
         return error;
     }
 
-    public ValueTask<ApiResult<UpcomingResponse>> RunAsync(Query request, ICaller caller)
+    public async ValueTask<ApiResult<UpcomingResponse>> RunAsync(Query request, ICaller caller) =>
+        await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error ? error : Answer(request, caller);
+
+    private UpcomingResponse Answer(Query request, ICaller caller)
     {
         // A run that was due before now is late, and not upcoming.
         var sinceMs = Math.Max(request.Steps.FromMs, state.NowMs);
         var periodic = new PeriodicRows(state, request, sinceMs);
-        var families = new FamilyRows(request, sinceMs);
+        var pausedQueues = state.Tasks.Queues.All.Where(static queue => queue.Limits.IsPaused)
+            .Select(static queue => Encoding.UTF8.GetBytes(queue.Name)).ToArray();
+        var families = new FamilyRows(request, sinceMs, pausedQueues);
 
         new TaskCensus(state.Tasks, state.Time, request.Filter, request.Steps.FromMs, request.Steps.StepMs)
-            .Take(request.Steps.ToMs, Add, caller.Aborted);
+        {
+            ReadsEach = pausedQueues.Length > 0,
+        }.Take(request.Steps.ToMs, Add, caller.Aborted);
 
         var language = caller.Audience.Language;
         UpcomingRow[] tasks = [.. periodic.ToRows(language, settings.DefaultZone).Take(request.Limit + 1)];
         UpcomingRow[] once = [.. families.ToRows().Take(request.Limit + 1)];
-        return new(new UpcomingResponse
+        return new UpcomingResponse
         {
             Tasks = tasks.Take(request.Limit),
             Families = once.Take(request.Limit),
             More = Math.Max(tasks.Length, once.Length) > request.Limit,
-        });
+        };
 
         void Add(in TaskFrame task, int count)
         {
@@ -84,7 +96,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         Steps = [],
     };
 
-    internal sealed record Query(TaskFilter Filter, TimeSteps Steps, int Limit, bool Merges);
+    internal sealed record Query(
+        TaskFilter Filter, TimeSteps Steps, int Limit, bool Merges, ReadConsistency Consistency);
 
     /// <summary>Collects the first periodic tasks: rare tasks before frequent ones, and then by the next run.</summary>
     private sealed class PeriodicRows(StateAccess state, Query query, long sinceMs)
@@ -191,19 +204,36 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         }
     }
 
-    /// <summary>Collects the one-time tasks by family. The family with the most runs comes first.</summary>
-    private sealed class FamilyRows(Query query, long sinceMs)
+    /// <summary>
+    /// Collects the one-time tasks by family. The family with the most runs comes first. Its tasks that are paused
+    /// without an end, and those in a paused queue, have rows of their own.
+    /// </summary>
+    private sealed class FamilyRows(Query query, long sinceMs, byte[][] pausedQueues)
     {
         /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
         private const int MaxCounted = 10_000;
 
-        private readonly FamilyGroups<FamilyRuns> _families =
-            new(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted);
+        // By Hold.
+        private readonly FamilyGroups<FamilyRuns>[] _families = Array.ConvertAll(
+            Enum.GetValues<Hold>(),
+            _ => new FamilyGroups<FamilyRuns>(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted));
+
+        private enum Hold
+        {
+            None,
+            Pause,
+            Queue,
+        }
 
         public void Add(in TaskFrame task, int count)
         {
-            var dueMs = task.Phase == TaskPhase.Paused ? AfterPause(task.ToRecord(queue: null)) : task.NextDueMs;
-            if (dueMs < sinceMs || dueMs >= query.Steps.ToMs || _families.Find(task.Definition) is not { } family)
+            var paused = task.Phase == TaskPhase.Paused ? task.ToRecord(queue: null) : null;
+            var hold = paused is not null && paused.Pause is not { UntilMs: > 0 } ? Hold.Pause
+                : IsPaused(task.Definition.Queue) ? Hold.Queue
+                : Hold.None;
+            var dueMs = paused is null || hold == Hold.Pause ? task.NextDueMs : AfterPause(paused);
+            if (dueMs < sinceMs || dueMs >= query.Steps.ToMs
+                || _families[(int)hold].Find(task.Definition) is not { } family)
                 return;
 
             family.First ??= RowOf(task.Id, task.Definition);
@@ -211,7 +241,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         }
 
         public IEnumerable<UpcomingRow> ToRows() =>
-            from family in _families.Take()
+            from hold in Enum.GetValues<Hold>()
+            from family in _families[(int)hold].Take()
             let steps = family.Group.Steps.Values
             let runs = steps.Sum(static step => step.Runs)
             orderby runs descending, steps.Min().FirstMs, family.Name.Text
@@ -220,23 +251,35 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             {
                 Family = family.Name.Text,
                 Match = family.Name.Match,
+                Paused = hold == Hold.Pause,
+                QueuePaused = hold == Hold.Queue,
                 Steps =
                 [
                     .. from one in steps.Order() select new UpcomingStep { Time = new(one.FirstMs), Runs = one.Runs },
                 ],
             };
 
-        /// <summary>When a paused task runs. 0 if its pause has no end, or ends too late for it.</summary>
+        /// <summary>When a task runs whose pause has an end. 0 if that is too late for it.</summary>
         private static long AfterPause(TaskRecord task)
         {
-            if (task.Pause is not { UntilMs: > 0 and var untilMs })
-                return 0;
+            var untilMs = task.Pause!.UntilMs;
             var lateMs = untilMs - task.NextDueMs;
             if (lateMs <= 0)
                 return task.NextDueMs;
             var terms = task.Definition.Terms;
             var isDropped = terms.Misfire == Misfire.Skip || (terms.DeadlineMs != 0 && lateMs > terms.DeadlineMs);
             return isDropped ? 0 : untilMs;
+        }
+
+        private bool IsPaused(ReadOnlySpan<byte> queue)
+        {
+            foreach (var name in pausedQueues)
+            {
+                if (queue.SequenceEqual(name))
+                    return true;
+            }
+
+            return false;
         }
     }
 

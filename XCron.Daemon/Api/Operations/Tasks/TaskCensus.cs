@@ -18,6 +18,9 @@ internal sealed class TaskCensus(ITaskReader tasks, TimeProvider time, TaskFilte
     /// <param name="count">For how many tasks this one stands. It is the earliest of them.</param>
     public delegate void Counter(in TaskFrame task, int count);
 
+    /// <summary>For a count that needs more of a task, such as its queue.</summary>
+    public bool ReadsEach { get; init; }
+
     /// <param name="dueByMs">Tasks without a run until this time may be left out.</param>
     public void Take(long dueByMs, Counter add, CancellationToken aborted)
     {
@@ -30,7 +33,7 @@ internal sealed class TaskCensus(ITaskReader tasks, TimeProvider time, TaskFilte
             found.Reset(soonMs: time.GetUtcNow().ToUnixTimeMilliseconds() + SoonMs);
 
             // A reader groups all shards or none, so nothing is counted yet.
-            if (!filter.IsOnlyByState || !tasks.TryGroupAlike(new ShardId(shard), all.Filter, found))
+            if (ReadsEach || !filter.IsOnlyByState || !tasks.TryGroupAlike(new ShardId(shard), all.Filter, found))
             {
                 AddEach(all, add, aborted);
                 return;

@@ -20,5 +20,6 @@ internal sealed class WhoAmIOperation(NamePrefix? prefix, IClusterView clusterVi
             Label = caller.KeyLabel,
             Name = caller.Name,
             ClusterId = clusterView.ClusterId?.ToString(),
+            CutOff = clusterView.CutOff,
         });
 }

@@ -1,7 +1,7 @@
 using System.Text;
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Files;
+namespace XCron.Daemon.Definitions.Files;
 
 /// <summary>The option --encoding, for files of days that are neither UTF-8 nor UTF-16.</summary>
 internal sealed class LegacyEncoding(string? name)
@@ -10,5 +10,5 @@ internal sealed class LegacyEncoding(string? name)
 
     /// <summary>Null if the option is not given.</summary>
     public Encoding? Named { get; } = name is null ? null : TextEncodings.Find(name)
-        ?? throw CommandException.Usage($"--encoding is {Shown.Text(name)}; must be a name such as {Examples}");
+        ?? throw new BadFileException($"--encoding is {Shown.Text(name)}; must be a name such as {Examples}");
 }

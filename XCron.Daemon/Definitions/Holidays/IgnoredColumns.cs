@@ -1,6 +1,7 @@
+using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Files;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Names the fields that somebody has added to the days of a yearly file of holiday-cn.</summary>
 internal static class IgnoredColumns

@@ -1,7 +1,8 @@
-using XCron.Daemon.Cli.Files;
+using System.Text.Unicode;
+using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Schedules;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>The kinds of files for a calendar. A later kind wins over an earlier one.</summary>
 internal enum DaysFormat
@@ -13,8 +14,7 @@ internal enum DaysFormat
 
 /// <summary>
 /// The days of a file for a calendar. The constructor reads the form of the file into <see cref="Groups"/>. A person
-/// then decides what the groups mean, and <see cref="Settle"/> turns them into <see cref="Days"/>. The console reads
-/// plain lists and holiday-cn, in calendar-files.js.
+/// then decides what the groups mean, and <see cref="Settle"/> turns them into <see cref="Days"/>.
 /// </summary>
 internal sealed class DaysFile
 {
@@ -40,7 +40,7 @@ internal sealed class DaysFile
     private int _dayCount;
     private int _ruleDayCount;
 
-    /// <param name="text">The content, see <see cref="TextFile"/>.</param>
+    /// <param name="text">The content, see <see cref="FileText"/>.</param>
     /// <param name="firstWanted">Earlier dates are left out.</param>
     /// <param name="lastWanted">Later dates are left out.</param>
     public DaysFile(string text, DateOnly? firstWanted = null, DateOnly? lastWanted = null)
@@ -98,6 +98,34 @@ internal sealed class DaysFile
     public List<FileProblem> Errors { get; } = [];
 
     public List<FileProblem> Warnings { get; } = [];
+
+    /// <summary>The groups that have a wanted date.</summary>
+    public DayGroup[] WantedGroups => field ??= Array.FindAll(Groups, group => group.Rows.Any(row => Wants(row.Days)));
+
+    /// <summary>Whether a person should see what the groups become.</summary>
+    public bool NeedsReview => NeedsConfirmation || WantedGroups.Any(static group =>
+        group is { Meaning: DayMeaning.Undecided } or { Mark: null, Text: not "" } or { Choice: not null });
+
+    /// <summary>Reads a file as it was saved. The path is only for messages.</summary>
+    /// <exception cref="BadFileException">It is too large, or is not text.</exception>
+    public static DaysFile Of(
+        string path, byte[] bytes, LegacyEncoding legacy, DateOnly? firstWanted, DateOnly? lastWanted)
+    {
+        if (bytes.Length > MaxBytes)
+            throw new BadFileException($"{path}: is too large; must have at most {MaxBytes >> 20} MiB");
+        byte[] mended = [.. bytes];
+        IcsComponent.MendFolds(mended);
+        return new(FileText.Decode(path, Utf8.IsValid(mended) ? mended : bytes, legacy), firstWanted, lastWanted);
+    }
+
+    public IEnumerable<string> ErrorsIn(string path) =>
+        Errors.OrderBy(static error => error.Line).Select(error => error.In(path));
+
+    public IEnumerable<string> WarningsIn(string path) =>
+        Warnings.Select(warning => warning.Line == WholeFile ? $"{path} {warning.Message}" : warning.In(path));
+
+    public DateOnly[] DatesOf(IEnumerable<DayGroup> groups) =>
+        [.. groups.SelectMany(static one => one.Rows).SelectMany(WantedDates).Distinct().Order()];
 
     public bool Wants(DaySpan days) => !(days.Last < _firstWanted || days.First > LastWanted);
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using nietras.SeparatedValues;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>A row of CSV, without the quotes and spaces around its cells.</summary>
 /// <param name="Line">The line in which it begins, from 1.</param>

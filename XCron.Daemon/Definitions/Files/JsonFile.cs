@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 
-namespace XCron.Daemon.Cli.Files;
+namespace XCron.Daemon.Definitions.Files;
 
 /// <summary>
 /// Reads JSON with its line numbers. People edit these files, so comments and last commas are allowed.

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Whether 01/02/2030 is in January or in February. Another date, such as 12/25/2030, can show that.</summary>
 internal sealed partial class DateOrder

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>
 /// Finds the columns that sort the days of a file into kinds, such as "optional" or a region. It knows no such words,

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>What a listed day becomes.</summary>
 internal enum DayMeaning

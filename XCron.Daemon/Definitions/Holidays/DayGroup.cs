@@ -1,4 +1,4 @@
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>A row of a table, a date or range of a list, or one occurrence of an event.</summary>
 /// <param name="Line">From 1, or 0 if it has no line of its own.</param>

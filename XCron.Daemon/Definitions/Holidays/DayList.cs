@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Reads lines with dates or ranges. Words belong to the date before them, or else to the line.</summary>
 internal static partial class DayList

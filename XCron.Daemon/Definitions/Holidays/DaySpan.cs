@@ -1,4 +1,4 @@
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>One day, or several in a row. Both ends belong to it.</summary>
 internal readonly record struct DaySpan(DateOnly First, DateOnly Last)

@@ -1,11 +1,11 @@
-using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Definitions.Files;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>
 /// Decides the last date of a calendar (its field "through") when files are loaded into it. An alert asks for new
 /// holidays before that date. An end that is too early only brings the alert forward. With an end that is too late,
-/// tasks run on holidays without an alert. The console has the same rules, in calendar-draft.js.
+/// tasks run on holidays without an alert.
 /// </summary>
 /// <remarks>
 /// A table is a file that has every day, or every working day, of a span (<c>Covered</c>). A table states its end
@@ -14,8 +14,8 @@ namespace XCron.Daemon.Cli.Calendars;
 /// <param name="files">What is loaded.</param>
 /// <param name="keptDates">The dates that the calendar keeps.</param>
 /// <param name="keptEnd">Its end so far, or null.</param>
-/// <param name="terminal">Gets what the user should know.</param>
-internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOnly? keptEnd, Terminal terminal)
+/// <param name="warn">Gets what may be wrong.</param>
+internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOnly? keptEnd, Action<string> warn)
 {
     /// <summary>China's last holiday is in October. Dates that stop earlier may cover a fiscal year.</summary>
     private const int FirstMonthOfYearEnd = 10;
@@ -25,6 +25,9 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
 
     /// <summary>The latest end that the calendar or a file states.</summary>
     private readonly DateOnly? _stated = files.Select(static file => file.Through).Append(keptEnd).Max();
+
+    /// <summary>After <see cref="Decide"/>: whether only the dates suggest the end, and nothing states it.</summary>
+    public bool IsInferred { get; private set; }
 
     private IEnumerable<DateOnly> Loaded => files.SelectMany(static file => file.Days.Keys);
 
@@ -44,9 +47,8 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
             [.. Loaded.Concat(keptEnd is null ? keptDates : []).Where(date => _stated is null || date > _stated)];
         var end = later.Length > 0 ? Extend(later) : _stated;
         if (end is null)
-            terminal.Warn("the calendar has no end, so no alert asks for new holidays; give --through");
-        else if (later.Length > 0)
-            terminal.Note($"By its dates, the calendar ends on {end:O}. For another end, give --through.");
+            warn("the calendar has no end, so no alert asks for new holidays; give --through");
+        IsInferred = end is not null && later.Length > 0;
         return end;
     }
 
@@ -64,7 +66,7 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         if (_stated is { } end && last.Year > end.Year && first > end.AddMonths(1) && Loaded.Contains(last)
             && later.DistinctBy(static date => date.Month).Count() < MinMonthsOfYear)
         {
-            throw CommandException.Usage(
+            throw new BadFileException(
                 $"the calendar ends on {end:O}, and the files have no holidays between that and {first:O}; load these "
                 + $"too, or give --through {last:O} if there are none");
         }
@@ -87,7 +89,7 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         var endsAtNewYear = reached.Month == 1 && Loaded.Concat(keptDates).Any(date => date.Year < reached.Year);
         if (through.Year > reached.Year || endsAtNewYear || files.Any(file => file.Covered?.Last == reached))
         {
-            terminal.Warn(
+            warn(
                 $"--through is {through:O}, but the dates reach only {reached:O}; tasks will run on the holidays "
                 + "between them, without an alert");
         }
@@ -113,7 +115,7 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
                 continue;
             var gap = new DaySpan(end.AddDays(1), first.AddDays(-1));
             if (!gap.IsWeekend && gap.Dates.Except(Loaded).Any())
-                terminal.Warn($"no table covers {gap.First:O} to {gap.Last:O}; load the days off among them as a list");
+                warn($"no table covers {gap.First:O} to {gap.Last:O}; load the days off among them as a list");
         }
     }
 }

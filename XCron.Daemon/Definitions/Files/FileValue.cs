@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace XCron.Daemon.Cli.Files;
+namespace XCron.Daemon.Definitions.Files;
 
 /// <summary>A value of a JSON or TOML file, with the line in which it begins.</summary>
 internal abstract class FileValue

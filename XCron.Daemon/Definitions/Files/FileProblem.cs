@@ -1,8 +1,7 @@
-using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Files;
+namespace XCron.Daemon.Definitions.Files;
 
 /// <summary>What is wrong or doubtful in a file.</summary>
 /// <param name="Line">From 1, or 0 for the whole file.</param>
@@ -21,14 +20,4 @@ internal sealed record FileProblem(int Line, string Message, string? Item = null
     /// <summary>As compilers write it, so that editors and CI can link to the line.</summary>
     public string In(string file) =>
         $"{file}{(Line > 0 ? $":{Line}" : "")}: {(Item is null ? "" : $"{Item}: ")}{Message}";
-
-    /// <summary>Shows the first errors of files, each as one whole line, and returns what ends the command.</summary>
-    public static CommandException Report(Terminal terminal, IReadOnlyList<string> errors)
-    {
-        foreach (var error in errors.Take(MaxShown))
-            terminal.Note(error);
-        return CommandException.Usage(errors.Count < MaxShown
-            ? $"found {Words.Count(errors.Count, "error")}; nothing was changed"
-            : $"stopped after {MaxShown} errors; nothing was changed");
-    }
 }

@@ -1,6 +1,6 @@
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Reads days from a table, such as a trading calendar. Its header says what the columns mean.</summary>
 internal sealed class DayTable(DayColumn[] columns, DaysFile file)

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>A property of an ICS file, with its name in capitals and the line in which it begins.</summary>
 internal sealed partial record IcsProperty(int Line, string Name, string Parameters, string Value)

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Text;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Finds dates and ranges in a text, in the forms that have only one meaning. 01/02/2026 has two.</summary>
 internal static partial class WrittenDates

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using NodaTime;
 using NodaTime.TimeZones;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Schedules;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>The dates of one VEVENT. A time counts as it stands on the clock of the event's own zone.</summary>
 /// <param name="zone">The zone of the calendar, for times in UTC, or null.</param>

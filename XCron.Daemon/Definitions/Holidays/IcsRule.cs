@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>The dates of an RRULE (RFC 5545 §3.3.10), for the parts that holidays need.</summary>
 internal sealed partial class IcsRule

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>What a column of a table of days is for. The fields of ICS events count as columns too.</summary>
 internal enum ColumnRole

@@ -1,8 +1,7 @@
 using System.Text;
-using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Definitions;
+using XCron.Daemon.Definitions.Files;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Reads a yearly file of holiday-cn.</summary>
 internal static class YearFile

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace XCron.Daemon.Cli.Calendars;
+namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>Reads the events of one ICS calendar as rows, and their properties as columns.</summary>
 internal sealed partial class IcsFile
