@@ -146,7 +146,8 @@ internal sealed class SettlementStoryTests
         await _page.ClickAsync("New calendar");
         await _page.FillAsync("Name", "cn");
         await _page.Page.GetByLabel("Load days from files").SetInputFilesAsync(FileOf("open.csv", "\n2097-10-03,1"));
-        await _page.SeesAsync("open.csv:2: \"2097-10-03,1\" is not clearly a day off or a working day");
+        await Expect(_page.Page.Locator("dialog button[value=yes]")).ToBeDisabledAsync();
+        await _page.Page.Locator("dialog").GetByText("Cancel").ClickAsync();
         await _page.Page.GetByLabel("Load days from files").SetInputFilesAsync(
         [
             FileOf("2097.json", """{"year":2097,"days":[{"date":"2097-10-01","isOffDay":true}]}"""),
@@ -193,11 +194,14 @@ internal sealed class SettlementStoryTests
         await _page.ClickAsync("New calendar");
 
         await files.SetInputFilesAsync(FileOf("open.txt", string.Join('\n', weekdays)));
-        await _page.SeesAsync("open.txt looks like trading days");
+        await _page.SeesAsync("If they are trading or working days");
+        await _page.Page.Locator("dialog").GetByText("Cancel").ClickAsync();
         await files.SetInputFilesAsync(FileOf("year.csv", "Date,Name\r\n2097-12-25,Christmas Day"));
+        await _page.ConfirmAsync("Christmas Day");
         await Expect(end).ToHaveValueAsync("2097-12-31");
         await files.SetInputFilesAsync(FileOf("single.txt", "2098-12-24"));
-        await _page.SeesAsync("Days after the end do not count");
+        await _page.SeesAsync("the files have no holidays between that and 2098-12-24");
+        await _page.Page.Locator("dialog").GetByText("Cancel").ClickAsync();
         await files.SetInputFilesAsync(FileOf("next.txt", "2098-01-01"));
         await Expect(end).ToHaveValueAsync("2098-01-01");
     }
