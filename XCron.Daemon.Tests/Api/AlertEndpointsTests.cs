@@ -38,9 +38,10 @@ internal sealed class AlertEndpointsTests
 
         var answer = await _host.GetAsync("/xcron/listAlerts");
 
-        Assert.That(answer.Envelope.GetProperty("data").GetRawText(), Is.EqualTo(
+        var data = answer.Envelope.GetProperty("data");
+        Assert.That(data.GetRawText().Replace($"{data.GetProperty("revision")}", "R"), Is.EqualTo(
             """
-            {"addresses":["https://ops.test/…","slack+https://s/…"],"incidents":[
+            {"addresses":["https://ops.test/…","slack+https://s/…"],"revision":"R","incidents":[
             {"kind":"member_gone","name":"b:1","since":"2000","detail":null},
             {"kind":"task_failing","name":"settle","since":"1000","detail":"HTTP 500","task_id":"42",
             "run_id":"42-9","failed_runs":3}],"more":0,"held_back":[],"messages":[

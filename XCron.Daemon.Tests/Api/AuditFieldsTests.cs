@@ -17,6 +17,7 @@ internal sealed class AuditFieldsTests
         "warnings", "message", "parts", "error", "error_text", "answer", "work_detail", "filter",
         "ApplyChange.before", "ApplyChange.after", "effects", "ChangeResponse.plan", "ChangeTasksResponse.plan",
         "DismissResponse.plan", "EndedPause.plan", "RunFailedResponse.plan",
+        "HolidaysResponse.files", "HolidaysResponse.errors",
     ];
 
     private static IEnumerable<ApiCall> Audited =>

@@ -134,6 +134,8 @@ internal sealed class EveryCallTests
         {
             var value = call == ApiCalls.Backfill && field.Name == "plan" ? "\"0-1\""
                 : field.Name == "tag" ? "[\"team:a\"]"
+                : call == ApiCalls.ReadHolidays && field.Name == "calendar" ? "{\"name\":\"cn\"}"
+                : call == ApiCalls.ReadHolidays && field.Name == "from" ? "\"2030-01-01\""
                 : Right(field);
             var answer = await _host.PostAsync(call.Path, $"{{\"{field.Name}\":{value},\"{field.Name}\":{value}}}");
             Assert.That((answer.Status, answer.Code), Is.EqualTo((400, 1000)), answer.Text);
@@ -216,7 +218,10 @@ internal sealed class EveryCallTests
         var host = new ApiHost(state: ApiHost.NewState());
         host.Replica.HasBarrier = false;
 
-        var answer = await host.GetAsync(call == ApiCalls.QueryTask ? $"{call.Path}?name=a" : call.Path);
+        var query = call == ApiCalls.QueryTask ? "?name=a"
+            : call == ApiCalls.ListUpcoming ? "?from=%2B0s&to=%2B1h&step=60"
+            : "";
+        var answer = await host.GetAsync(call.Path + query);
 
         Assert.That(answer.Code, Is.EqualTo(ApiCode.NoLeader), answer.Text);
     }

@@ -109,8 +109,8 @@ internal sealed class OpenApiTests
             "get",
             "from! to! step! state type tag name_prefix url_prefix q last_run queue calendar set "
                 + "paused_by pause_time family "
-                + "match merge limit",
-            [1020]),
+                + "match merge limit consistency",
+            [1020, 1050]),
         (
             "runFailed",
             "post",
@@ -131,7 +131,7 @@ internal sealed class OpenApiTests
             "task_id name status url_prefix since until ended_since name_prefix queue type family run_id limit cursor "
             + "match consistency q ended_until attempts",
             [1020, 1050, 1051]),
-        ("listChanges", "get", "task_id name name_prefix by since until limit cursor consistency", [1050]),
+        ("listChanges", "get", "task_id name name_prefix q by since until limit cursor consistency", [1050]),
         ("listQueues", "get", "consistency", [1050]),
         (
             "setCalendar",

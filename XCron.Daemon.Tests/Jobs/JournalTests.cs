@@ -77,9 +77,9 @@ internal sealed class JournalTests : IDisposable
     }
 
     [Test]
-    public void Only_the_test_calls_have_no_entry() => Assert.That(
+    public void Only_the_calls_that_store_nothing_have_no_entry() => Assert.That(
         ApiCalls.All.Where(static call => call.ChangesNoTask).Select(static call => call.Path["/xcron/".Length..]),
-        Is.EquivalentTo(["testCallback", "testAlert"]));
+        Is.EquivalentTo(["testCallback", "testAlert", "readHolidays"]));
 
     [Test]
     public async Task Calls_that_change_nothing_and_single_one_time_tasks_have_no_entry()

@@ -48,7 +48,7 @@ internal sealed partial class ConsoleFilesTests
         ["pages/run.js", "pages/run.css", "parts/attempts.js", "parts/sent-headers.js", "texts/run.js"],
 
         ["pages/named.js", "parts/gone.js", "parts/gone.css", "parts/fate.js", "texts/gone.js"],
-        ["parts/task-details.js"],
+        ["parts/task-details.js", "texts/task-details.js"],
         ["parts/history.js", "texts/history.js"],
         ["pages/changes.js", "parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
         ["parts/days.js", "parts/dismissal.js", "texts/outstanding.js"],

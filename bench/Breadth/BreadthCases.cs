@@ -97,6 +97,7 @@ internal static class BreadthCases
         .. Each(
             "previewSchedule?format=@daily", $"timeline?{Week}", "status", "stats", "targets", "events", "listAlerts",
             "cluster", "whoami", "/openapi/v2.json", "testCallback {'callback':{'url':'$url/ok'}}", "testAlert {}",
+            "readHolidays {'files':[{'name':'days.txt','content':'MjAzMC0xMC0wMQ=='}]}",
             "queryProgress?id=1"),
         new("xcron status") { ExitCode = 1, Has = "failed" },
         new("xcron list -n 20") { Has = "invoice/" },

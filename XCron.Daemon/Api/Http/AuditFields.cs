@@ -69,6 +69,7 @@ internal sealed class AuditFields
         [typeof(DeleteQueueResponse)] = new("name"),
         [typeof(CalendarResponse)] = new(
             "name weekdays off on through tasks", ("used_by", new("task_id name")), ("effect", Effect)),
+        [typeof(HolidaysResponse)] = new("", ("calendar", new("off on through"))),
         [typeof(DeleteCalendarResponse)] = new("name"),
         [typeof(ImportResponse)] = new(
             "dry_run lines created unchanged finished failed overdue overdue_at_resume one_time replaced",

@@ -278,6 +278,22 @@ interface SetCalendarAnswer {
   used_by: SetCalendarAnswerUsedBy[]; effect?: CreateTaskAnswerChangesEffect; warnings?: string[];
 }
 
+interface ReadHolidaysAnswerFilesGroups {
+  kinds: string; text: string; meaning: string; days: number; dates: string[];
+}
+
+interface ReadHolidaysAnswerFiles {
+  needs_review: boolean; groups: ReadHolidaysAnswerFilesGroups[];
+}
+
+interface ReadHolidaysAnswerCalendar {
+  off: string[]; on: string[]; through: string | null;
+}
+
+interface ReadHolidaysAnswer {
+  files: ReadHolidaysAnswerFiles[]; errors: string[]; calendar?: ReadHolidaysAnswerCalendar; warnings?: string[];
+}
+
 interface ListCalendarsAnswer {
   calendars: SetCalendarAnswer[];
 }
@@ -454,8 +470,8 @@ interface ListAlertsAnswerMessages {
 }
 
 interface ListAlertsAnswer {
-  addresses: string[]; incidents: ListAlertsAnswerIncidents[]; more: number; held_back?: ListAlertsAnswerHeldBack[];
-  messages: ListAlertsAnswerMessages[];
+  addresses: string[]; revision: string; incidents: ListAlertsAnswerIncidents[]; more: number;
+  held_back?: ListAlertsAnswerHeldBack[]; messages: ListAlertsAnswerMessages[];
 }
 
 interface TestAlertAnswerResults {
@@ -468,7 +484,7 @@ interface TestAlertAnswer {
 }
 
 interface WhoamiAnswer {
-  role: string; keys: boolean; prefix?: string; label?: string; name?: string; cluster_id?: string;
+  role: string; keys: boolean; prefix?: string; label?: string; name?: string; cluster_id?: string; cut_off?: string;
 }
 
 interface Answers {
@@ -477,12 +493,12 @@ interface Answers {
   changeTasks: ChangeTasksAnswer; queryProgress: QueryProgressAnswer; apply: ApplyAnswer; runTask: UpdateTaskAnswer;
   retryRun: UpdateTaskAnswer; dismissRun: DismissRunAnswer; backfill: BackfillAnswer; runFailed: RunFailedAnswer;
   reportRun: ReportRunAnswer; cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer;
-  listQueues: ListQueuesAnswer; setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer;
-  listCalendars: ListCalendarsAnswer; queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer;
-  listUpcoming: ListUpcomingAnswer; listRuns: ListRunsAnswer; listHistory: ListHistoryAnswer;
-  listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer;
-  addPeer: AddPeerAnswer; removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer;
-  transferLeader: AddPeerAnswer; stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer;
-  targets: TargetsAnswer; testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer;
-  whoami: WhoamiAnswer;
+  listQueues: ListQueuesAnswer; setCalendar: SetCalendarAnswer; readHolidays: ReadHolidaysAnswer;
+  deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer; queryTask: Task; listTasks: ListTasksAnswer;
+  listFamilies: ListFamiliesAnswer; listUpcoming: ListUpcomingAnswer; listRuns: ListRunsAnswer;
+  listHistory: ListHistoryAnswer; listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer;
+  import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer; removePeer: AddPeerAnswer;
+  drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer; stats: StatsAnswer;
+  status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer; testCallback: TestCallbackAnswer;
+  listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
 }

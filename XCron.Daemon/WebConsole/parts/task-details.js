@@ -4,6 +4,7 @@ import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { dateAndClock, exactDuration, now, number, text, time } from '../core/language.js';
 import { fromWallTime, readerZone, zone } from '../core/zones.js';
+import { words } from '../texts/task-details.js';
 import { drawCurl } from './curl.js';
 import { retry } from './on-demand.js';
 import { isManual } from './runs.js';
@@ -32,12 +33,12 @@ export class Details {
       isRepeating && task.next_run_time && drawTimes(this.#times),
       drawFacts(task),
       isRepeating && !isManual(task) && may.write && drawMakeUp(task, this),
-      drawCurl(text.task.request, 'createTask', requestOf(valuesOf(task), task)));
+      drawCurl(words.request, 'createTask', requestOf(valuesOf(task), task)));
   }
 }
 
 /** @param {Task} task @param {Details} details */
-const drawMakeUp = (task, details) => h('details', { key: 'make-up' }, h('summary', {}, text.task.makeUp), h('form', {
+const drawMakeUp = (task, details) => h('details', { key: 'make-up' }, h('summary', {}, words.makeUp), h('form', {
   class: 'buttons',
   oninput: (/** @type {any} */ event) => { details.hasDraft = event.target.value !== ''; },
   onsubmit(/** @type {any} */ event) {
@@ -46,7 +47,7 @@ const drawMakeUp = (task, details) => h('details', { key: 'make-up' }, h('summar
     return retry(task, { scheduled_time: String(fromWallTime(event.target[0].value)) });
   },
 }, h('small', {}, zone()), h('input', {
-  type: 'datetime-local', step: 1, required: true, max: '9999-12-31T23:59', 'aria-label': text.task.makeUp,
+  type: 'datetime-local', step: 1, required: true, max: '9999-12-31T23:59', 'aria-label': words.makeUp,
 }), h('button', {}, text.send.makeUp)));
 
 /** On the task's clock, and on the reader's where that is another one. @param {Question<'listRuns'>} times */
@@ -54,7 +55,7 @@ function drawTimes({ data, error }) {
   const shown = data?.runs.map(run => Number(run.scheduled_time)) ?? [];
   const isForeign = shown.some(unix => dateAndClock(unix, readerZone()) !== dateAndClock(unix));
   return (error || shown.length > 0) && h('section', { key: 'times' },
-    h('h2', {}, text.task.times),
+    h('h2', {}, words.times),
     error && h('p', { class: 'error' }, error),
     h('table', { class: 'times' },
       isForeign && h('thead', {}, h('tr', {}, h('th', {}, zone()), h('th', {}, readerZone()))),
@@ -65,7 +66,6 @@ function drawTimes({ data, error }) {
 
 /** @param {Task} task */
 function drawFacts(task) {
-  const words = text.task;
   /** @type {[string, import('../core/elements.js').Content][]} */
   const facts = [
     [words.schedule, task.type === Repeating

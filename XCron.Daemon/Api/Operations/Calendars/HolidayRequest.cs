@@ -37,7 +37,6 @@ internal sealed class HolidayRequest
             new("files", FieldType.Array, FieldRefusals.Objects(MaxFiles))
             {
                 IsRequired = true,
-                ValueType = FieldType.Object,
                 Fields = static () => FileReader.Fields,
             },
             ReadFiles)
