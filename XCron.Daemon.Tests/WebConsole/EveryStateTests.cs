@@ -227,7 +227,7 @@ internal sealed partial class EveryStateTests
     private async Task FillAsync()
     {
         var call = $$""" "callback": {"url": "{{_receiver.Url}}"} """;
-        var once = $$""" "format": "0 1 * * *", "retry": {"max_attempts": 1}, {{call}} """;
+        var once = $$""" "format": "* * * * * *", "max_runs": 1, "retry": {"max_attempts": 1}, {{call}} """;
         await PostAsync("setQueue", """{"name": "bank", "max_concurrent": 9}""");
         await PostAsync("setCalendar", """{"name": "cn"}""");
         var settle = await CreateAsync("pay/settle", $""" "queue": "bank", {once} """);
@@ -235,17 +235,23 @@ internal sealed partial class EveryStateTests
         var dismissed = await CreateAsync("pay/sync", once);
         var paused = await CreateAsync("order/1/cancel", $""" "format": "+1h", "paused": true, {call} """);
         var retrying = await CreateAsync("order/2/cancel", $""" "format": "+0s", {call} """);
-        var run = (await PostAsync("runTask", $$"""{"task_id": "{{settle}}"}""")).GetProperty("run_id");
-        await PostAsync("runTask", $$"""{"task_id": "{{dismissed}}"}""");
         await Eventually.HoldsAsync(
             async () => (await PostAsync("changeTasks", """{"action": "dismiss", "name_prefix": "pay/sync"}"""))
                 .GetProperty("changed").GetInt32() == 1,
             () => _daemons[0].Output);
+        var run = await RunOfAsync(settle);
         _pages =
         [
             .. Lists, $"/runs/{run}", $"/tasks/{settle}", $"/tasks/{dismissed}", $"/tasks/{paused}",
             $"/tasks/{retrying}", $"/tasks/{settle}/edit",
         ];
+    }
+
+    private async Task<string> RunOfAsync(string task)
+    {
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(_receiver.Callbacks.Any(call => call.TaskId == task)), () => _daemons[0].Output);
+        return _receiver.Callbacks.First(call => call.TaskId == task).RunId;
     }
 
     private async Task<string> CreateAsync(string name, string fields) =>

@@ -102,7 +102,7 @@ internal sealed class WhatIsShownTests() : StoryFixture(HttpStatusCode.InternalS
 
         await Tab.ClickAndConfirmAsync("Run now", "This also resumes it");
 
-        await Expect(Tab.Page.Locator("#summary")).ToContainTextAsync("completed");
+        await Expect(Tab.Page.Locator("#summary")).ToContainTextAsync("succeeded");
         Assert.That(Receiver.Callbacks, Has.Count.EqualTo(1));
     }
 
@@ -175,7 +175,7 @@ internal sealed class WhatIsShownTests() : StoryFixture(HttpStatusCode.InternalS
 
         await Tab.ClickAsync("New task");
         await Tab.FillAsync("URL to call", Receiver.Url);
-        await Tab.ClickAndConfirmAsync("Send a test", "Send a test?");
+        await Tab.ClickAndConfirmAsync("Send once as a test", "Send a test?");
         await Expect(Tab.Page.Locator("#tried")).ToContainTextAsync("500");
         await Tab.Page.Locator("#body").FillAsync("a=1&b=2");
         await Expect(Tab.Page.Locator("#tried")).ToBeEmptyAsync();
