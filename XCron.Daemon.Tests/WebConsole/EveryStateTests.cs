@@ -226,6 +226,7 @@ internal sealed partial class EveryStateTests
     /// <summary>A failed chain, a dismissed run, a paused order and one that is retrying.</summary>
     private async Task FillAsync()
     {
+        const string Dismissal = """{"action": "dismiss", "name_prefix": "pay/sync", "until": "+0s"}""";
         var call = $$""" "callback": {"url": "{{_receiver.Url}}"} """;
         var once = $$""" "format": "* * * * * *", "max_runs": 1, "retry": {"max_attempts": 1}, {{call}} """;
         await PostAsync("setQueue", """{"name": "bank", "max_concurrent": 9}""");
@@ -236,8 +237,7 @@ internal sealed partial class EveryStateTests
         var paused = await CreateAsync("order/1/cancel", $""" "format": "+1h", "paused": true, {call} """);
         var retrying = await CreateAsync("order/2/cancel", $""" "format": "+0s", {call} """);
         await Eventually.HoldsAsync(
-            async () => (await PostAsync("changeTasks", """{"action": "dismiss", "name_prefix": "pay/sync"}"""))
-                .GetProperty("changed").GetInt32() == 1,
+            async () => (await PostAsync("changeTasks", Dismissal)).GetProperty("changed").GetInt32() == 1,
             () => _daemons[0].Output);
         var run = await RunOfAsync(settle);
         _pages =
