@@ -1,4 +1,3 @@
-using XCron.Daemon.Cli;
 using XCron.Daemon.Definitions.Files;
 
 namespace XCron.Daemon.Tests.Cli;

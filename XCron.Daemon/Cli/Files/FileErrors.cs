@@ -1,4 +1,3 @@
-using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Definitions.Files;
 using XCron.Daemon.Text;
 
