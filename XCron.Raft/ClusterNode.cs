@@ -228,6 +228,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// Whether an address is one of this machine, of a member, of <see cref="ClusterOptions.Peers"/> or <see
     /// cref="ClusterOptions.Join"/>, or of a member that one of these nodes lists or is adding. Before it says no, it
     /// looks up their names and asks them again. That happens at most once a second, and takes less than a second.
+    /// A container's own address does not count, because rootless Podman forwards all callers from it.
     /// </summary>
     /// <param name="address">The IP address of a caller.</param>
     public ValueTask<bool> KnowsMachineAsync(IPAddress address)

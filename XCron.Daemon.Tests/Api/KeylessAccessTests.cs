@@ -78,6 +78,19 @@ internal sealed class KeylessAccessTests
         return (await SendAsync(Access(), From("127.0.0.1", headers))).Code == 0;
     }
 
+    [TestCase("HTTP/1.0", "Connection: close", ExpectedResult = ApiCode.NotAllowed)]
+    [TestCase("HTTP/1.0", "Connection: close|X-Forwarded-For: 10.9.1.1", ExpectedResult = 0)]
+    [TestCase("HTTP/1.0", "", ExpectedResult = 0)]
+    [TestCase("HTTP/1.0", "Connection: Keep-Alive", ExpectedResult = 0)]
+    [TestCase("HTTP/1.1", "Connection: close", ExpectedResult = 0)]
+    public async Task<int> A_bare_nginx_is_refused_and_ab_is_served(string protocol, string headers)
+    {
+        var context = From("127.0.0.1", headers);
+        context.Request.Protocol = protocol;
+
+        return (await SendAsync(Access(), context)).Code;
+    }
+
     [Test]
     public async Task Whatever_a_client_sends_a_proxy_that_adds_its_address_keeps_it_out()
     {

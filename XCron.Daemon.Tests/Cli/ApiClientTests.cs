@@ -68,6 +68,18 @@ internal sealed class ApiClientTests
         Assert.That(_asked, Is.EqualTo(["keyless", "well"]));
     }
 
+    [Test]
+    public void The_size_limit_of_a_proxy_is_named()
+    {
+        using var api = Connect("narrow");
+
+        var error = Assert.CatchAsync<CommandException>(
+            () => api.SendAsync<RawJson>(ApiRequest.Post("runTask", new JsonObject(), isRepeatable: false)));
+
+        Assert.That(error.Message, Does.Contain("a proxy").And.Contain("too large"));
+        Assert.That(error.Details, Has.One.Contains("client_max_body_size"));
+    }
+
     [TestCase("down", false)]
     [TestCase("leaderless", false)]
     [TestCase("reworded", false)]
@@ -457,6 +469,9 @@ internal sealed class ApiClientTests
                 break;
             case "halfway":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority.AfterEarlierWrites());
+                break;
+            case "narrow":
+                context.Response.StatusCode = StatusCodes.Status413PayloadTooLarge;
                 break;
             case "proxy":
                 context.Response.StatusCode = StatusCodes.Status502BadGateway;

@@ -87,6 +87,19 @@ internal sealed class SlipTests : CommandFixture
     }
 
     [Test]
+    public async Task A_form_from_a_file_is_sent_without_the_last_line_break()
+    {
+        var path = Path.GetTempFileName();
+        await File.WriteAllTextAsync(path, "order=7&sign=a1\r\n");
+
+        await Pipe.RunAsync("create", "form", "0 1 29 2 *", $"{Receiver.Url}/form", "--text-file", path);
+        await Pipe.RunAsync("run", "form", "--wait");
+
+        File.Delete(path);
+        Assert.That(Receiver.Callbacks.Single(static one => one.Path == "/form").Body, Is.EqualTo("order=7&sign=a1"));
+    }
+
+    [Test]
     public void A_renewed_token_is_used_and_a_missing_file_keeps_the_last_one()
     {
         var path = Path.GetTempFileName();

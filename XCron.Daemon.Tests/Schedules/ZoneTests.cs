@@ -3,11 +3,24 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Tests.Schedules;
 
 internal sealed class ZoneTests
 {
+    [TestCase("Australia/Melbourne", "*/30 * * * *", "0,30 0-23 * * *", ExpectedResult = false)]
+    [TestCase("America/New_York", "0 */2 * * *", "0 0-22/2 * * *", ExpectedResult = false)]
+    [TestCase("Australia/Melbourne", "*/30 9-17 * * *", "0,30 9-17 * * *", ExpectedResult = true)]
+    [TestCase("Asia/Shanghai", "*/30 * * * *", "0,30 0-23 * * *", ExpectedResult = true)]
+    public bool Two_lines_are_described_alike_only_if_they_run_alike(string zone, string one, string other)
+    {
+        return Enum.GetValues<Language>().Any(language => WordsOf(one, language) == WordsOf(other, language));
+
+        string WordsOf(string format, Language language) =>
+            ((ScheduleParse.Parsed)ScheduleParser.Parse(format, zone, 0)).Schedule.Describe(language);
+    }
+
     private const string MachineZones = "/usr/share/zoneinfo";
     private const long July2027 = 1_814_400_000;
 

@@ -132,6 +132,12 @@ internal sealed class ApiClient(
                 terminal.Warn($"another node may have made the change before it failed. {request.HowToCheck}");
                 throw;
             }
+            catch (HttpRequestException error) when (
+                error.StatusCode == HttpStatusCode.RequestEntityTooLarge && !isInDoubt)
+            {
+                throw new CommandException(ExitCode.Failed, $"a proxy at {node} has refused this: {error.Message}")
+                    { Details = ["Raise its limit (client_max_body_size in nginx), or name a node with --url."] };
+            }
             catch (Exception error) when (error is HttpRequestException or SocketException or IOException
                 or JsonException or OperationCanceledException)
             {
@@ -207,10 +213,15 @@ internal sealed class ApiClient(
 
     private static bool SaysThatNothingWasWritten(ApiException error) => error.Envelope.Reason == ApiReason.NotWritten;
 
-    private static HttpRequestException NotOfXCron(HttpResponseMessage response) =>
-        new(response.StatusCode == HttpStatusCode.RequestHeaderFieldsTooLarge
-            ? "the token is too long (HTTP 431); let the provider put fewer groups into it"
-            : $"the response is not from xcron (HTTP {(int)response.StatusCode})");
+    private static HttpRequestException NotOfXCron(HttpResponseMessage response) => new(
+        response.StatusCode switch
+        {
+            HttpStatusCode.RequestHeaderFieldsTooLarge =>
+                "the token is too long (HTTP 431); let the provider put fewer groups into it",
+            HttpStatusCode.RequestEntityTooLarge => "the request is too large (HTTP 413)",
+            var status => $"the response is not from xcron (HTTP {(int)status})",
+        },
+        inner: null, response.StatusCode);
 
     private string Describe(Exception error) => error switch
     {

@@ -34,9 +34,11 @@ internal static partial class DeniedAccess
         }
 
         var isInContainer = Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true";
+        var isInPodman = Environment.GetEnvironmentVariable("container") == "podman";
         return $"xcron runs as user {UserId()}, who must own {directory}. "
             + (isInContainer ? "If that is a folder of the host, run there" : "Run")
-            + $": sudo chown -R {UserId()}:{GroupId()} {(isInContainer ? "FOLDER" : $"'{directory}'")}";
+            + $": sudo chown -R {UserId()}:{GroupId()} {(isInContainer ? "FOLDER" : $"'{directory}'")}"
+            + (isInPodman ? ". With rootless Podman, type podman unshare in place of sudo" : "");
     }
 
     /// <summary>For a file with secrets. It also fits an operator who has only forgotten sudo.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Numerics;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Schedules;
@@ -23,6 +24,9 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
 
     // The first day of the year 9000, so that a date 400 years later is still valid.
     private const long Latest = 221_845_392_000;
+
+    // The first day of 2100, when every zone follows the last rules that it has.
+    private const long LastRules = 4_102_444_800;
 
     // Four centuries and a week. After that, both the calendar and the last rules of a time zone repeat.
     private const long Horizon = (146_097 + 7) * 86_400L;
@@ -112,7 +116,35 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
         return count;
     }
 
-    public string Describe(Language language) => times.Describe(language);
+    public string Describe(Language language)
+    {
+        var words = times.Describe(language);
+        if (!Lines.Any(CouldBeMistaken))
+            return words;
+        return language == Language.Chinese
+            ? $"{words}；夏令时切换时，每个时刻仍只执行一次"
+            : $"{words} When the clocks change, each of these times still runs once.";
+    }
+
+    /// <summary>
+    /// Whether the line has the words of one that follows the clock, but runs differently in this zone. For example,
+    /// "0,30 0-23 * * *" reads like "*/30 * * * *", but does not run again in a repeated hour.
+    /// </summary>
+    private bool CouldBeMistaken(CrontabFields line)
+    {
+        if (line.FollowsClock || BitOperations.PopCount(line.Hours) * BitOperations.PopCount(line.Minutes) == 1)
+            return false;
+        var clock = zone.Clock;
+        for (var before = clock.At(LastRules); before.End < LastRules + (366 * 86_400); before = clock.At(before.End))
+        {
+            var offset = clock.At(before.End).Offset;
+            var changedHour = (int)((before.End + Math.Min(offset, before.Offset)) / 3600 % 24);
+            if (offset != before.Offset && (line.Hours >> changedHour & 1) != 0)
+                return true;
+        }
+
+        return false;
+    }
 
     private static long ToSeconds(long unixMs) => Math.DivRem(unixMs, 1000, out var ms) - (ms < 0 ? 1 : 0);
 

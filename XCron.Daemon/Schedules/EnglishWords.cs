@@ -5,7 +5,7 @@ namespace XCron.Daemon.Schedules;
 
 /// <summary>
 /// Describes a crontab line in English: first the time of day, then the days. Two lines with different times always
-/// have different descriptions, except for differences that only daylight saving time causes.
+/// have different descriptions, except for daylight saving time, which <see cref="CrontabSchedule"/> describes.
 /// </summary>
 internal static class EnglishWords
 {

@@ -28,6 +28,7 @@ internal sealed class KnownMachinesTests
         new GrpcTransportOptions
         {
             TimeProvider = _time,
+            IsInContainer = false,
             FindOwnAddresses = static () => [IPAddress.Parse("192.0.2.1")],
             LookUp = name =>
             {
@@ -46,6 +47,19 @@ internal sealed class KnownMachinesTests
     [TestCase("192.0.2.4", ExpectedResult = false)]
     [TestCase("2001:db8::4", ExpectedResult = false)]
     public Task<bool> Only_this_machine_and_the_known_hosts_count(string address) => IncludesAsync(address);
+
+    [TestCase("127.0.0.1", ExpectedResult = true)]
+    [TestCase("192.0.2.1", ExpectedResult = false)]
+    [TestCase("192.0.2.3", ExpectedResult = true)]
+    public async Task<bool> A_container_does_not_trust_its_own_address_even_as_that_of_a_member(string address)
+    {
+        var machines = new KnownMachines(
+            static () => ["192.0.2.1:1", "192.0.2.3:1"],
+            static _ => Task.FromResult<string[]?>(null),
+            new() { IsInContainer = true, FindOwnAddresses = static () => [IPAddress.Parse("192.0.2.1")] });
+
+        return await machines.IncludeAsync(IPAddress.Parse(address));
+    }
 
     [Test]
     public async Task A_name_is_looked_up_again_before_a_refusal_and_loses_its_old_address()

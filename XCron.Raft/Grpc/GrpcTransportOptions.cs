@@ -86,6 +86,11 @@ public sealed class GrpcTransportOptions
     /// <summary>Finds the addresses of this machine. Default: those of its network cards.</summary>
     internal Func<IPAddress[]?> FindOwnAddresses { get; init; } = KnownMachines.OwnAddresses;
 
+    /// <summary>Default: whether a variable says so. The images of .NET set the first, and Podman the second.</summary>
+    internal bool IsInContainer { get; init; } =
+        Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true"
+        || Environment.GetEnvironmentVariable("container") == "podman";
+
     /// <summary>Is told of each stream that a node of another cluster tries to open. Must not block.</summary>
     internal Action<ForeignCall>? CalledByOther { get; init; }
 

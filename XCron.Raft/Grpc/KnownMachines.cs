@@ -55,8 +55,12 @@ internal sealed class KnownMachines(
         if (IPAddress.IsLoopback(address))
             return true;
 
+        // Rootless Podman forwards a published port from the container's own address, whoever has called.
+        if (await LeadToAsync([_own], address).ConfigureAwait(false))
+            return !options.IsInContainer;
+
         string[] hosts = [.. knownHosts().Distinct()];
-        if (await LeadToAsync([_own, .. hosts.Select(AddressesOf)], address).ConfigureAwait(false))
+        if (await LeadToAsync([.. hosts.Select(AddressesOf)], address).ConfigureAwait(false))
             return true;
 
         // This node may have been down while the caller joined.

@@ -54,6 +54,13 @@ internal sealed class DaysFileTests
         Assert.That((Describe(file), file.NeedsConfirmation), Is.EqualTo((days, true)));
     }
 
+    [TestCase("Date,Name,Information,More Information\n20301224,Eve,Part-day holiday after 7pm,https://a.test/")]
+    [TestCase(
+        "BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20301224\nSUMMARY:Eve\nTRANSP:TRANSPARENT\n"
+        + "COMMENT:Part-day holiday after 7pm\nEND:VEVENT\nEND:VCALENDAR")]
+    public void A_phrase_in_any_column_is_shown(string text) =>
+        Assert.That(new DaysFile(text).Groups.Single().Text, Is.EqualTo("Eve, Part-day holiday after 7pm"));
+
     [Test]
     public void A_plain_list_needs_no_confirmation() => Assert.That(
         new DaysFile("2026-12-25 Christmas Day\n2026-10-01..2026-10-07\n2026-10-10 on").NeedsConfirmation, Is.False);
@@ -74,6 +81,11 @@ internal sealed class DaysFileTests
     [TestCase("date,year,month,day\n2026-10-01,2026,10,1", "10-01")]
     [TestCase("date,year,month,day\n2026-10-01,2026,10,1\n2026-12-25,2026,12,25", "10-01 12-25")]
     [TestCase("#,date\n1,2026-10-01", "10-01")]
+    [TestCase("日期,备注,是否交易日\n2027-10-09,周六，调休上班,0", "10-09")]
+    [TestCase("日期;备注;是否交易日\n2027-10-09;周六；调休上班;0", "10-09")]
+    [TestCase("日期,备注,是否交易日\n２０２７－１０－０９,＂调休上班,０\n2027-10-10，，0", "10-09 10-10")]
+    [TestCase("日期，备注，是否交易日\n2027-10-09，调休上班，0", "10-09")]
+    [TestCase("“date”,“name”\n“2026-10-01”,“National Day”", "10-01")]
     public void A_table_gives_its_days(string text, string days) =>
         Assert.That(Describe(new DaysFile(text)), Is.EqualTo(days));
 
@@ -102,6 +114,9 @@ internal sealed class DaysFileTests
     [TestCase("date,updated\n1/2/2030,12/25/2029", "f:2: \"1/2/2030\" is not a date")]
     [TestCase("1/2/2030 # since 12/25/2029", "f:1: \"1/2/2030\" is not a date")]
     [TestCase("date,name\n12/25/2030,\"a b\n12/26/2030,\"cd\"", "f:2: has a quote that is not closed")]
+    [TestCase("日期,备注,是否交易日\n2027-10-09,周六,调休上班,0", "f:2: has more cells than the header")]
+    [TestCase("日期，备注，是否交易日\n2027-10-09，周六，调休上班，0", "f:2: has more cells than the header")]
+    [TestCase("date,name\n2571-04-13,Songkran", "f: begins in 2571")]
     [TestCase("# nothing", "f: has no dates")]
     [TestCase("date,is_open\n2026-10-01,0\n2026-10-02,", "f:3: is_open is \"\"; must be 1 or 0")]
     [TestCase("date,is_open\n2026-10-01,0,2026-10-02,0", "f:2: column 3 has dates that xcron does not use")]

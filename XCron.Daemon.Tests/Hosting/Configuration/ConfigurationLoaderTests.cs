@@ -2,11 +2,34 @@ using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Callbacks;
 
 namespace XCron.Daemon.Tests.Hosting.Configuration;
 
 internal sealed class ConfigurationLoaderTests
 {
+    [TestCase("169.254.1.2", ExpectedResult = true)]
+    [TestCase("169.254.169.254", ExpectedResult = false)]
+    [TestCase("169.254.170.2", ExpectedResult = false)]
+    [TestCase("169.254.0.23", ExpectedResult = false)]
+    [TestCase("169.254.42.42", ExpectedResult = false)]
+    [TestCase("100.100.100.200", ExpectedResult = false)]
+    public bool By_default_a_callback_reaches_the_host_of_podman_and_no_metadata_service(string address) =>
+        new CallbackRules(Settings.Allow.Default, Settings.Deny.Default).Allows(IPAddress.Parse(address));
+
+    [TestCase("", ExpectedResult = "172.17.0.1/32 192.168.65.1/32")]
+    [TestCase("podman", ExpectedResult = "172.17.0.1/32 192.168.65.1/32 10.0.2.100/32")]
+    public string The_gateway_is_each_address_from_which_the_host_of_a_container_calls(string container) => string.Join(
+        ' ',
+        new TrustedNetwork(null).Resolve(new()
+        {
+            WorkingDirectory = "/",
+            Environment = new Dictionary<string, string> { ["container"] = container },
+            Addresses = [IPAddress.Loopback, IPAddress.Parse("10.0.2.100")],
+            FindGateways = static () => [IPAddress.Parse("172.17.0.1")],
+            LookUp = static name => name == "gateway.docker.internal" ? [IPAddress.Parse("192.168.65.1")] : [],
+        }));
+
     [Test]
     public void Without_a_file_all_defaults_hold()
     {
@@ -38,7 +61,7 @@ internal sealed class ConfigurationLoaderTests
             Assert.That(options.Get(Settings.MaxConcurrent), Is.EqualTo(256));
             Assert.That(options.Get(Settings.MaxPerHost), Is.EqualTo(64));
             Assert.That(options.Get(Settings.Allow), Is.Empty);
-            Assert.That(options.Get(Settings.Deny), Does.Contain(IPNetwork.Parse("169.254.0.0/16")));
+            Assert.That(options.Get(Settings.Deny), Does.Contain(IPNetwork.Parse("169.254.128.0/17")));
             Assert.That(options.Get(Settings.Level), Is.EqualTo(LogLevel.Information));
         }
     }

@@ -68,7 +68,7 @@ internal sealed class ConfigurationTextTests
                 Assert.That(help, Does.Contain($"\n  {key.Option} "), key.Path);
             Assert.That(help, Does.Contain("\n  --http_port 8000\n"));
             Assert.That(help, Does.Contain("\n  --peer.peer_hosts \"\"\n"));
-            Assert.That(help, Does.Contain("\n  --callback.deny 169.254.0.0/16,fe80::/10,"));
+            Assert.That(help, Does.Contain("\n  --callback.deny 169.254.0.0/24,169.254.128.0/17,fe80::/10,"));
             Assert.That(help.Split('\n').Max(line => line.Length), Is.AtMost(120));
         }
     }

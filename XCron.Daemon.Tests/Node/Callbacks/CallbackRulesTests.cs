@@ -12,6 +12,8 @@ internal sealed class CallbackRulesTests
     [TestCase("2001:db8::1", true)]
     [TestCase("169.254.169.254", false)]
     [TestCase("169.254.0.1", false)]
+    [TestCase("169.254.1.2", true)]
+    [TestCase("169.254.1.3", false)]
     [TestCase("fe80::1", false)]
     [TestCase("fe80::1%2", false)]
     [TestCase("fd00:ec2::254", false)]

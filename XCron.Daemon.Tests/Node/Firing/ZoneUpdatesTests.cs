@@ -12,6 +12,23 @@ namespace XCron.Daemon.Tests.Node.Firing;
 
 internal sealed class ZoneUpdatesTests
 {
+    [TestCase("2027-02-01 09:00", ExpectedResult = "2027-02-01 00:00:00")]
+    [TestCase("2027-02-01T09:00:00+08:00", ExpectedResult = "2027-02-01 01:00:00")]
+    [TestCase("+30d", ExpectedResult = "2027-02-01 01:00:00")]
+    public async Task<string> A_one_time_task_keeps_its_local_time_also_across_a_restart(string format)
+    {
+        var state = new StateFixture();
+        var definition = new TaskDefinition { Type = TaskType.OneShot, Format = format, Timezone = "Japan" };
+        state.Apply(StateFixture.CreateCommand(
+            StateFixture.NewTask(definition.ToByteArray(), Crontab.Ms("2027-02-01 01:00:00"))));
+        var updates =
+            new ZoneUpdates(state.State, new InMemoryReplica(state.Apply), new FixedTime(), NullLogger.Instance);
+
+        await updates.CheckAsync([], CancellationToken.None);
+
+        return Crontab.Show(StateFixture.AllOf(state.State).Single().NextDueMs);
+    }
+
     [TestCase("0 9 1 * *", "2027-02-01 01:00:00", "2027-02-01 00:00:00", Description = "is moved")]
     [TestCase("0 9 1 * *", "2027-02-01 00:00:00", "2027-02-01 00:00:00", Description = "another node has moved it")]
     [TestCase("30 16 * * *", "2027-01-15 08:30:00", "2027-01-15 08:30:00", Description = "the new time has passed")]

@@ -92,6 +92,26 @@ internal sealed class CalendarFinderTests : IDisposable
     }
 
     [Test]
+    public async Task An_apply_that_extends_a_calendar_does_not_say_that_its_task_has_finished()
+    {
+        await _world.DoAsync("apply", Set("\"2027-01-16\""));
+        _world.Clock.Advance(3 * 86_400_000);
+        await _world.StepAsync();
+
+        var same = await _world.DoAsync("apply", Set("\"2027-01-16\""));
+        var extended = await _world.DoAsync("apply", Set("\"2027-01-16\", \"2027-01-25\""));
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That($"{same}", Does.Contain("does not run"));
+        Assert.That($"{extended}", Does.Not.Contain("does not run"));
+
+        static string Set(string days) => $$$"""
+            {"set": "pay", "calendars": [{"name": "due", "weekdays": [], "on": [{{{days}}}]}], "tasks": [
+              {"name": "pay", "format": "0 9 * * *", "calendar": "due", "callback": {"url": "http://a.test/"}}]}
+            """;
+    }
+
+    [Test]
     public async Task A_calendar_that_is_extended_too_little_gets_no_all_clear()
     {
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-20"}""");

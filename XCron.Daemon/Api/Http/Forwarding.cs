@@ -21,10 +21,10 @@ internal static class Forwarding
     /// Returns null if the request was not forwarded. Returns no addresses if the headers name none, or if they hide
     /// one, as with "unknown". A client can add addresses to these headers, but cannot remove those that a proxy adds.
     /// </summary>
-    public static IPAddress[]? AddressesOf(IHeaderDictionary headers)
+    public static IPAddress[]? AddressesOf(HttpRequest request)
     {
         List<string>? named = null;
-        foreach (var (name, values) in headers)
+        foreach (var (name, values) in request.Headers)
         {
             if (!IsForwarding(name))
                 continue;
@@ -37,12 +37,19 @@ internal static class Forwarding
         }
 
         if (named is null)
-            return null;
+            return IsOfBareNginx(request) ? [] : null;
 
         // An address can have a port, and IPv6 can have brackets.
         var ends = named.ConvertAll(static text => IPEndPoint.TryParse(text, out var end) ? end : null);
         return ends.Contains(null) ? [] : [.. ends.Select(static end => end!.Address)];
     }
+
+    /// <summary>
+    /// A plain proxy_pass adds no header, but asks to close a connection that HTTP/1.0 closes anyway. Clients such as
+    /// ab do not.
+    /// </summary>
+    private static bool IsOfBareNginx(HttpRequest request) => HttpProtocol.IsHttp10(request.Protocol)
+        && string.Equals(request.Headers.Connection, "close", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsForwarding(string header) =>
         header.StartsWith("X-Forwarded", StringComparison.OrdinalIgnoreCase)

@@ -81,7 +81,7 @@ internal sealed class KeylessAccess(AddressTrust trust, TimeProvider time, ILogg
     {
         // A request without an address has not come over a network.
         var sender = request.HttpContext.Connection.RemoteIpAddress ?? IPAddress.Loopback;
-        return Forwarding.AddressesOf(request.Headers) switch
+        return Forwarding.AddressesOf(request) switch
         {
             null => [Unmapped(sender)],
             { Length: 0 or > MaxForwardedAddresses } => null,

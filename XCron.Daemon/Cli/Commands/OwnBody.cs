@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.RegularExpressions;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Definitions.Files;
@@ -8,7 +9,7 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>A body from the command line, for a new task or in place of a task's body.</summary>
 /// <param name="Field">The field of the API: body or text.</param>
 /// <param name="Json">Its value. A body stays as it was written, because a service may check its bytes.</param>
-internal sealed record OwnBody(string Field, string Json)
+internal sealed partial record OwnBody(string Field, string Json)
 {
     private const int MaxShownCells = 400;
 
@@ -28,7 +29,7 @@ internal sealed record OwnBody(string Field, string Json)
         if (cli.Get(FileOfText) is { } file)
         {
             text = (body ?? text) is null
-                ? await TextFile.ReadAsync(file, cli)
+                ? FormWithLineBreak().Replace(await TextFile.ReadAsync(file, cli), "$1")
                 : throw CommandException.Usage("use only one of --body, --text and --text-file");
         }
         else if (text is "-" or ['@', _, ..] && !text.Contains(' '))
@@ -53,4 +54,8 @@ internal sealed record OwnBody(string Field, string Json)
     /// <summary>Such as: the body {"merchant":7}. A terminal gets only the beginning of a long one.</summary>
     public string Describe(Invocation cli) =>
         $"the {Field} {(cli.Terminal.Width is null ? Json : Cells.Fit(Json, MaxShownCells))}";
+
+    /// <summary>An editor ends a file with a line break. In a form, that would be a part of the last value.</summary>
+    [GeneratedRegex(@"\A([\w.%+\[\]-]+=[^\r\n]*)[\r\n]+\z")]
+    private static partial Regex FormWithLineBreak();
 }

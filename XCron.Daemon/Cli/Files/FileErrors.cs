@@ -1,5 +1,5 @@
+using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Definitions.Files;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -15,7 +15,7 @@ internal enum ColumnRole
     Kind,
     Region,
 
-    /// <summary>It is shown only if its values turn out to be kinds.</summary>
+    /// <summary>It is shown only if its values turn out to be kinds, or are phrases.</summary>
     Detail,
     Date,
 

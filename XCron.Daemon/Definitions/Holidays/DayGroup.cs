@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace XCron.Daemon.Definitions.Holidays;
 
 /// <summary>A row of a table, a date or range of a list, or one occurrence of an event.</summary>
@@ -12,7 +14,7 @@ internal sealed record DayRow(int Line, DaySpan Days, DayMeaning? Mark, string[]
 /// <summary>The rows of a file that have the same text and mark. A person sees and decides them together.</summary>
 /// <param name="Kinds">Such as "type=optional", for each column that sorts the days into kinds.</param>
 /// <param name="Text">The other words of the rows.</param>
-internal sealed record DayGroup(string[] Kinds, string Text, DayMeaning? Mark, DayRow[] Rows)
+internal sealed partial record DayGroup(string[] Kinds, string Text, DayMeaning? Mark, DayRow[] Rows)
 {
     /// <summary>What a person has said, by an option or an answer. Null if nobody has.</summary>
     public DayMeaning? Choice { get; set; }
@@ -25,7 +27,8 @@ internal sealed record DayGroup(string[] Kinds, string Text, DayMeaning? Mark, D
         DayColumn[] unread = [.. columns.Where(one => one.IsShown || one.Role == ColumnRole.Detail)
             .Where(column => !sample.RepeatsDate(column))];
         var kinds = sample.FindIn(unread);
-        DayColumn[] words = [.. unread.Except(kinds).Where(static column => column.IsShown)];
+        DayColumn[] words =
+            [.. unread.Union(columns.Where(static one => one.Role == ColumnRole.Ignored)).Except(kinds)];
 
         // The occurrences of an event share their cells, so their text is made only once.
         var groups = rows.GroupBy(static row => (row.Cells, row.Mark))
@@ -36,10 +39,16 @@ internal sealed record DayGroup(string[] Kinds, string Text, DayMeaning? Mark, D
                 .Select(static same => same.First() with { Rows = [.. same.SelectMany(static one => one.Rows)] }),
         ];
 
-        string TextOf(DayRow row) => string.Join(", ", words.Select(one => row[one]).Where(static cell => cell != ""));
+        // Of the other columns, codes and links are left out. But a phrase may say that the day is only half off.
+        string TextOf(DayRow row) => string.Join(
+            ", ", from one in words where one.IsShown ? row[one] != "" : Phrase().IsMatch(row[one]) select row[one]);
 
         // An empty cell is a kind too, unless the row has a mark.
         string[] KindsOf(DayRow row) =>
             [.. from one in kinds where row[one] != "" || row.Mark is null select $"{one.ShortName}={row[one]}"];
     }
+
+    /// <summary>Two words, or three characters of a script without spaces.</summary>
+    [GeneratedRegex(@"\p{L} \p{L}|\p{Lo}{3}")]
+    private static partial Regex Phrase();
 }

@@ -14,7 +14,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
     private readonly List<(TableRow Row, DaySpan Days)> _rows = [];
 
     /// <summary>Returns false, and adds nothing, if the lines have no header.</summary>
-    /// <param name="lines">After <see cref="WrittenDates.Plain"/>.</param>
+    /// <param name="lines">As they were written.</param>
     /// <param name="file">Gets the days and the problems.</param>
     public static bool TryRead(string[] lines, DaysFile file)
     {
@@ -28,7 +28,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
             if (WrittenDates.Only(header[0]) is not null)
                 break;
             var columns = DayColumn.Of(header.Cells);
-            if (WrittenDates.HasDate(line) || !columns.Any(static column => column.IsDate))
+            if (HasDate(line) || !columns.Any(static column => column.IsDate))
                 continue;
 
             // "Public holidays" is a title, although its second word could name a column.
@@ -36,10 +36,12 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
                 continue;
 
             // A header of one word does not show the separator.
-            if (columns.Length == 1 && lines.Skip(index + 1).FirstOrDefault(WrittenDates.HasDate) is { } first)
+            if (columns.Length == 1 && lines.Skip(index + 1).FirstOrDefault(HasDate) is { } first)
                 separator = TableRow.SeparatorOf(first);
             var rows = TableRow.Read(lines, index + 1, separator == ' ' && columns.Length == 1 ? '\t' : separator);
             rows.RemoveAll(row => row.Cells.SequenceEqual(header.Cells, StringComparer.OrdinalIgnoreCase));
+            if (columns.SkipWhile(static one => !one.IsShown).Any(static one => one.IsFlag))
+                rows = rows.ConvertAll(row => RefuseIfWider(row, columns.Length));
             var table = new DayTable([.. columns, .. UnnamedColumns(rows).Skip(columns.Length)], file);
             table.SkipTitles(lines[..index]);
             table.Read(index + 1, rows);
@@ -52,7 +54,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
     /// <summary>Returns false unless all rows have a date in one column, and another column has no dates.</summary>
     public static bool TryReadWithoutHeader(string[] lines, DaysFile file)
     {
-        var line = Array.Find(lines, static line => WrittenDates.HasDate(line.Split('#')[0])) ?? "";
+        var line = Array.Find(lines, static line => HasDate(line.Split('#')[0])) ?? "";
         var separator = TableRow.SeparatorOf(line);
         var rows = TableRow.Read(lines, 0, separator);
         var columns = UnnamedColumns(rows);
@@ -75,6 +77,14 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
         new DayTable(columns, file).Read(0, rows);
         return true;
     }
+
+    private static bool HasDate(string line) => WrittenDates.HasDate(WrittenDates.Plain(line));
+
+    /// <summary>A separator in a text moves the later cells, and some of the text would be read as the flag.</summary>
+    private static TableRow RefuseIfWider(TableRow row, int count) =>
+        row.Error is null && row.Cells.Skip(count).Any(static cell => cell != "")
+            ? row with { Error = "has more cells than the header; put quotes around a text that has a separator" }
+            : row;
 
     private static DayColumn[] UnnamedColumns(List<TableRow> rows) =>
         [.. Enumerable.Range(0, rows.Max(static row => (int?)row.Cells.Length) ?? 0).Select(DayColumn.Unnamed)];
@@ -108,7 +118,7 @@ internal sealed class DayTable(DayColumn[] columns, DaysFile file)
     {
         foreach (var (index, line) in lines.Index())
         {
-            var title = line.Split('#')[0].Trim(' ', '\t', ',', ';', '"');
+            var title = WrittenDates.Plain(line).Split('#')[0].Trim(' ', '\t', ',', ';', '"');
             if (!title.Any(char.IsLetterOrDigit) || title.StartsWith("sep=", StringComparison.Ordinal))
                 continue;
             var showsWorkingDays = columns.Any(static one => one.IsFlag || one.Role == ColumnRole.TradingDate);

@@ -28,6 +28,9 @@ internal sealed class DaysFile
 
     private const int MaxProblems = 50;
 
+    /// <summary>A file that begins so late would give a calendar without holidays, and without an alert.</summary>
+    private const int FirstUnlikelyYear = 2100;
+
     /// <summary>The line number of a problem that has no line of its own.</summary>
     private const int WholeFile = 0;
 
@@ -181,6 +184,8 @@ internal sealed class DaysFile
                 Refuse(row.Line, why);
         }
 
+        if (Errors.Count == 0 && Listed.Value.First.Year is >= FirstUnlikelyYear and var year)
+            Refuse(WholeFile, $"begins in {year}; must have Gregorian years. From a Buddhist year, subtract 543");
         if (Errors.Count == 0)
             CheckYears();
         if (Errors.Count == 0)
@@ -222,16 +227,17 @@ internal sealed class DaysFile
             return true;
         }
 
-        var lines = WrittenDates.Plain(text).Split('\n');
+        var lines = text.Split('\n');
         if (DayTable.TryRead(lines, this))
             return true;
-        lines = Array.ConvertAll(lines, new DateOrder(lines.Select(static line => line.Split('#')[0])).Rewrite);
-        if (DayTable.TryReadWithoutHeader(lines, this))
+        var plain = Array.ConvertAll(lines, WrittenDates.Plain);
+        var order = new DateOrder(plain.Select(static line => line.Split('#')[0]));
+        if (DayTable.TryReadWithoutHeader(Array.ConvertAll(lines, order.Rewrite), this))
             return true;
 
         // Words in a list are names, but not always. A weekend is free anyway, so its words may say "working day".
         // A number beside a single date may stand for more days. Words beside the first of two dates may join them.
-        DayList.Read(lines, this);
+        DayList.Read(Array.ConvertAll(plain, order.Rewrite), this);
         return Rows.Exists(static row => row is { Cells: [not "" and var words] }
             && (row is { Mark: null, Days.IsWeekend: true } || (row.Days.Count == 1 && words.Any(char.IsDigit))))
             || Rows.GroupBy(static row => row.Line).Any(static line =>

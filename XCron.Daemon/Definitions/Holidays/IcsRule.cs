@@ -13,7 +13,7 @@ internal sealed partial class IcsRule
         + "COUNT, UNTIL, BYMONTH, BYMONTHDAY, BYDAY, BYSETPOS and WKST";
 
     private const string Weekday = "(SU|MO|TU|WE|TH|FR|SA)";
-    private const string Position = "[-+]?[1-9][0-9]{0,2}";
+    private const string Position = "[-+]?0{0,2}[1-9][0-9]{0,2}";
 
     private static readonly string[] Weekdays = ["SU", "MO", "TU", "WE", "TH", "FR", "SA"];
 

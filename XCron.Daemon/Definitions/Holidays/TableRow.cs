@@ -3,15 +3,23 @@ using nietras.SeparatedValues;
 
 namespace XCron.Daemon.Definitions.Holidays;
 
-/// <summary>A row of CSV, without the quotes and spaces around its cells.</summary>
+/// <summary>
+/// A row of CSV, without the quotes and spaces around its cells. The cells pass <see cref="WrittenDates.Plain"/> after
+/// the row is split, so that a Chinese comma in a cell separates nothing.
+/// </summary>
 /// <param name="Line">The line in which it begins, from 1.</param>
 /// <param name="Error">Why its cells cannot be used, or null.</param>
 internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
 {
+    private const string Separators = "\t;,|";
+
     public string this[int column] => Cells.ElementAtOrDefault(column) ?? "";
 
-    public static char SeparatorOf(string line) =>
-        "\t;,|".Where(line.Contains).DefaultIfEmpty(' ').MaxBy(sign => line.AsSpan().Count(sign));
+    public static char SeparatorOf(string line)
+    {
+        line = Splittable(line);
+        return Separators.Where(line.Contains).DefaultIfEmpty(' ').MaxBy(sign => line.AsSpan().Count(sign));
+    }
 
     /// <summary>Reads from an index of the lines. Remarks and rows without a letter or digit are skipped.</summary>
     public static List<TableRow> Read(string[] lines, int index, char separator)
@@ -24,7 +32,7 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
             Trim = SepTrim.All,
         };
         using var reader = options.FromText(
-            string.Join('\n', lines.Skip(index).Select(static line => Remark().Replace(line, ""))));
+            string.Join('\n', lines.Skip(index).Select(static line => Remark().Replace(Splittable(line), ""))));
         List<TableRow> rows = [];
         foreach (var row in reader)
         {
@@ -36,7 +44,11 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
             for (var column = 0; column < row.ColCount && cells.Count <= DayColumn.MaxCount; column++)
             {
                 // Several spaces in a row are one separator. Spreadsheets can add thousands of empty columns.
-                var cell = row[column].ToString().Replace('\n', ' ').Trim();
+                var cell = WrittenDates.Plain(row[column].ToString()).Replace('\n', ' ').Trim();
+
+                // A word processor has made these quotes curly, so the reader has left them.
+                if (cell is ['"', .. var quoted, '"'] && !quoted.Contains('"'))
+                    cell = quoted;
                 if (cell != "" || (separator != ' ' && cells.Count < DayColumn.MaxCount))
                     cells.Add(cell);
             }
@@ -50,6 +62,10 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
 
         return rows;
     }
+
+    /// <summary>A line without a separator of ASCII may have been typed with those of an input method.</summary>
+    private static string Splittable(string line) =>
+        line.AsSpan().ContainsAny(Separators) ? line : WrittenDates.Plain(line);
 
     /// <summary>A line that begins with #, or the end of a last cell. A cell that is only # names a column.</summary>
     [GeneratedRegex(@"^ *#(?![,;|\t]).*| #(?>[^""#,;|\t]*)$")]

@@ -184,8 +184,7 @@ internal static class ConfigurationLoader
     {
         MachineName = environment.HostName,
         MachineAddresses = environment.Addresses,
-        TrustedNetworks =
-            [.. values.Get(Settings.TrustedNetworks).SelectMany(one => one.Resolve(environment.FindGateways()))],
+        TrustedNetworks = [.. values.Get(Settings.TrustedNetworks).SelectMany(one => one.Resolve(environment))],
         RaftDir = Path.GetFullPath(values.Get(Settings.RaftDir), environment.WorkingDirectory),
         DefaultTimezone = zone,
 

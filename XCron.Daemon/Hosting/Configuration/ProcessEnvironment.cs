@@ -28,6 +28,13 @@ internal sealed record ProcessEnvironment
     /// <summary>Returns the gateways of this machine.</summary>
     public Func<IReadOnlyList<IPAddress>> FindGateways { get; init; } = static () => [];
 
+    /// <summary>Returns the addresses of a host name, or none.</summary>
+    public Func<string, IReadOnlyList<IPAddress>> LookUp { get; init; } = static _ => [];
+
+    /// <summary>The images of .NET set the first variable, and Podman the second.</summary>
+    public bool IsInContainer => Environment.GetValueOrDefault("DOTNET_RUNNING_IN_CONTAINER") == "true"
+        || Environment.GetValueOrDefault("container") == "podman";
+
     /// <summary>Returns the first line of standard input; null if it is empty or a terminal.</summary>
     public Func<string?> ReadInputLine { get; init; } = static () => null;
 
@@ -54,6 +61,7 @@ internal sealed record ProcessEnvironment
         HostName = System.Environment.MachineName,
         Addresses = OfCards(static card => card.UnicastAddresses.Select(static own => own.Address)),
         FindGateways = static () => OfCards(static card => card.GatewayAddresses.Select(static one => one.Address)),
+        LookUp = AddressesOf,
         ReadInputLine = static () => Console.IsInputRedirected ? Console.In.ReadLine() : null,
         LocalZone = TimeZoneInfo.Local,
         HasOpenSsl = OpenSsl.IsThere,
@@ -75,6 +83,19 @@ internal sealed record ProcessEnvironment
         {
             return refused.SocketErrorCode is not (SocketError.AddressNotAvailable
                 or SocketError.AddressFamilyNotSupported or SocketError.InvalidArgument);
+        }
+    }
+
+    private static IPAddress[] AddressesOf(string host)
+    {
+        try
+        {
+            // A DNS server that does not respond must not hold up the start.
+            return Dns.GetHostAddressesAsync(host).WaitAsync(TimeSpan.FromSeconds(2)).GetAwaiter().GetResult();
+        }
+        catch (Exception failure) when (failure is SocketException or TimeoutException)
+        {
+            return [];
         }
     }
 

@@ -26,7 +26,10 @@ internal static class Settings
     private static readonly OidcOptions Oidc = new("", "");
 
     private static readonly string[] MetadataNetworks =
-        ["169.254.0.0/16", "fe80::/10", "100.100.100.200/32", "fd00:ec2::254/128", "fd20:ce::254/128"];
+    [
+        "169.254.0.0/24", "169.254.128.0/17", "fe80::/10", "100.100.100.200/32", "fd00:ec2::254/128",
+        "fd20:ce::254/128",
+    ];
 
     public static readonly TypedKey<string> Env = Add("env", "product", ValueKinds.Text(0, 64),
         "A label that distinguishes this installation from others in logs, metrics and alerts. A tasks file that names "
@@ -187,7 +190,8 @@ internal static class Settings
     public static readonly TypedKey<IReadOnlyList<IPNetwork>> Deny = Add(
         "callback.deny", [.. MetadataNetworks.Select(IPNetwork.Parse)], ValueKinds.Networks(),
         "Networks that callbacks may not reach. If allow and deny both contain an address, the smaller network "
-        + "decides. The default blocks link-local addresses and the metadata services of clouds.");
+        + "decides. The default blocks the metadata services of clouds. Other link-local addresses are blocked unless "
+        + "allow names them, except for 169.254.1.2, which is the host of a Podman container.");
 
     public static readonly TypedKey<string> Proxy = Add("callback.proxy", "", ValueKinds.OptionalProxy(),
         "The HTTP proxy for callbacks and alerts to proxy_hosts, such as \"http://proxy:3128\" or "
@@ -316,8 +320,9 @@ internal static class Settings
         "auth.trusted_networks", [], ValueKinds.TrustedNetworks(),
         "Addresses that get in without a credential, besides this machine and the machines of its cluster, such as "
         + "[\"10.1.0.0/16\"]. They have all rights on http_port if there are no API keys, and on peer_port if there is "
-        + "no shared_secret and no TLS. \"gateway\" means the gateway of this machine. Use it in a container whose "
-        + "port is published only on the loopback of its host.");
+        + "no shared_secret and no TLS. \"gateway\" means the addresses from which the host of a container calls: the "
+        + "route's gateway, gateway.docker.internal, and the container's own. Use it only if the port is published on "
+        + "the loopback of the host.");
 
     public static readonly TypedKey<bool> Open = Add("auth.open", false, ValueKinds.Flag(),
         "Whether every address can use the API if there are no API keys. Everybody who reaches the API then has all "

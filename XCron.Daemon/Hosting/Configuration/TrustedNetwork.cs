@@ -6,13 +6,20 @@ namespace XCron.Daemon.Hosting.Configuration;
 /// <param name="Network">Null for the word "gateway".</param>
 internal readonly record struct TrustedNetwork(IPNetwork? Network)
 {
-    /// <summary>In a container, calls from the host to a published port come from the gateway.</summary>
+    /// <summary>The addresses from which calls of a container's host to a published port come.</summary>
     public const string Gateway = "gateway";
 
-    /// <param name="gateways">Those of this machine.</param>
-    public IEnumerable<IPNetwork> Resolve(IEnumerable<IPAddress> gateways) => Network is { } network
+    public IEnumerable<IPNetwork> Resolve(ProcessEnvironment machine) => Network is { } network
         ? [network]
-        : gateways.Select(static gateway => new IPNetwork(gateway, gateway.GetAddressBytes().Length * 8));
+        : GatewaysOf(machine).Distinct().Select(static one => new IPNetwork(one, one.GetAddressBytes().Length * 8));
 
     public override string ToString() => Network?.ToString() ?? Gateway;
+
+    private static IEnumerable<IPAddress> GatewaysOf(ProcessEnvironment machine) =>
+    [
+        // Docker on Linux, Docker Desktop, and rootless Podman, in this order.
+        .. machine.FindGateways(),
+        .. machine.LookUp("gateway.docker.internal"),
+        .. machine.Addresses.Where(own => machine.IsInContainer && !IPAddress.IsLoopback(own)),
+    ];
 }

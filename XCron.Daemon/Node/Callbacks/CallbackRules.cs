@@ -30,6 +30,9 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
         IPNetwork.Parse("64:ff9b::/96"), IPNetwork.Parse("::ffff:0:0:0/96"), IPNetwork.Parse("::/96"),
     ];
 
+    /// <summary>It is link-local, but no metadata service: Podman 5.3 and later give it to a container's host.</summary>
+    private static readonly IPAddress PodmanHost = IPAddress.Parse("169.254.1.2");
+
     public bool Allows(IPAddress address)
     {
         // An address that leads to another one needs that one to be allowed, and must not be denied itself.
@@ -43,7 +46,7 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
 
         // Only an allowed network that is at least as small opens a closed one. So 0.0.0.0/0 does not open
         // 169.254.0.0/16, but 169.254.1.0/24 opens that part of it.
-        var staysClosed = allowedBits < SmallestBits(Closed, address);
+        var staysClosed = allowedBits < SmallestBits(Closed, address) && !address.Equals(PodmanHost);
         return !staysClosed && (allowed.Count == 0 || allowedBits >= 0);
     }
 

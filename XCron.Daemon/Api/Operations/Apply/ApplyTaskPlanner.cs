@@ -8,6 +8,7 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
@@ -299,9 +300,12 @@ internal sealed class ApplyTaskPlanner
         if (record is null)
             planned.Steps[0].Create.Tasks[0].FormerName = read.RenamedFrom;
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
-        if (TaskWarnings.OfEnd(planned.After!, _nowMs) is { } ended)
+
+        // A calendar that the same request extends can give a finished task further runs.
+        var after = CalendarPlanner.AsReplanned(planned.After!, _plan.Calendars, _nowMs);
+        if (TaskWarnings.OfEnd(after, _nowMs) is { } ended)
             _plan.Report.Warn(item, [ended]);
-        else if (record is { IsFinished: true } && !planned.MovesRuns)
+        else if (record is { IsFinished: true } && !planned.MovesRuns && after.NextDueMs == 0)
             _plan.Report.Warn(item, [ApplyRefusals.HasFinished]);
         if (planned.Steps.Count == 0)
             _plan.Report.CountUnchanged();
