@@ -91,21 +91,21 @@ internal sealed class ManagementTests
             StartAt = DateTimeOffset.FromUnixTimeMilliseconds(4_102_444_800_500), Method = HttpMethod.Put,
             EndAt = DateTimeOffset.FromUnixTimeSeconds(4_202_444_800), Text = "a=1", OkStatus = [302],
         };
-        string[] kept = ["\"PUT\"", "\"jitter\":1.5", "\"4102444800.500\"", "\"4202444800\"", "s\":9", "t\":false"];
-        string[] reset = ["\"done_within\":3600", "\"only_latest\":true", "\"text\":\"a=1\"", "[302]"];
+        string[] stored =
+        [
+            "\"PUT\"", "\"jitter\":1.5", "\"4102444800.500\"", "\"4202444800\"", "s\":9", "t\":false",
+            "\"done_within\":3600", "\"only_latest\":true", "\"text\":\"a=1\"", "[302]",
+        ];
 
         await Client.ScheduleCronAsync("options", Yearly, "/a", new Order("1", 2));
         var updated = await Client.ScheduleAsync(XCronTask.Cron("options", Yearly, "/a", options: options));
         var full = await JsonAsync();
-        await Client.ScheduleCronAsync("options", Yearly, "/a", new Order("1", 2));
-        var asIn03 = await JsonAsync();
-        await Client.ScheduleAsync(XCronTask.Cron("options", Yearly, "/a"));
+        await Client.ScheduleCronAsync("options", Yearly, "/a");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(updated.IsReplaced);
-        Assert.That(kept.Concat(reset).Where(full.Contains), Is.EqualTo(kept.Concat(reset)), full);
-        Assert.That(kept.Concat(reset).Where(asIn03.Contains), Is.EqualTo(kept), asIn03);
-        Assert.That(kept.Concat(reset).Append("amount").Where((await JsonAsync()).Contains), Is.Empty);
+        Assert.That(stored.Where(full.Contains), Is.EqualTo(stored), full);
+        Assert.That(stored.Append("amount").Where((await JsonAsync()).Contains), Is.Empty);
 
         async Task<string> JsonAsync() => (await Client.QueryAsync("options"))!.Json.GetRawText();
     }

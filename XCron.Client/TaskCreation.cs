@@ -11,12 +11,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
 
     private const int MaxBatchTasks = 1000;
 
-    /// <param name="task">The task.</param>
-    /// <param name="kept">The fields that an update does not reset.</param>
-    /// <param name="note">For the journal.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<XCronScheduled> CreateAsync(
-        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
+    public async Task<XCronScheduled> CreateAsync(XCronTask task, string? note, CancellationToken cancellationToken)
     {
         task = await ResolveAsync(task, cancellationToken);
         try
@@ -26,7 +21,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         }
         catch (XCronException refusal) when (NeedsUpdate(task, refusal))
         {
-            return await UpdateAsync(task, kept, note, cancellationToken);
+            return await UpdateAsync(task, note, cancellationToken);
         }
     }
 
@@ -114,7 +109,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         try
         {
             if (NeedsUpdate(task, refusal))
-                return await UpdateAsync(task, [], note, cancellationToken);
+                return await UpdateAsync(task, note, cancellationToken);
         }
         catch (XCronException failure) when (!failure.IsPassing)
         {
@@ -125,11 +120,9 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         return new XCronScheduled { Name = task.Name, Error = refusal };
     }
 
-    private async Task<XCronScheduled> UpdateAsync(
-        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
+    private async Task<XCronScheduled> UpdateAsync(XCronTask task, string? note, CancellationToken cancellationToken)
     {
         var request = fields.ToUpdate(task).With("note", note);
-        TaskFields.RemoveNulls(request, kept);
         var data = await servers.CallAsync("updateTask", request, isRepeatable: true, cancellationToken);
         return Read(task, data) with { IsReplaced = true };
     }

@@ -12,16 +12,13 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     private const int Periodic = 1;
     private const int OneTime = 2;
 
-    /// <summary>Removes all null fields, or those with these names.</summary>
-    public static void RemoveNulls(JsonObject task, string[]? names = null)
+    /// <summary>Removes all null fields.</summary>
+    private static void RemoveNulls(JsonObject task)
     {
         foreach (var fields in new[] { task, task["callback"], task["retry"], task["async"] }.OfType<JsonObject>())
         {
             foreach (var (name, _) in fields.Where(field => field.Value is null).ToArray())
-            {
-                if (names is null || names.Contains(name))
-                    fields.Remove(name);
-            }
+                fields.Remove(name);
         }
     }
 

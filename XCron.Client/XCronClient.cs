@@ -9,12 +9,6 @@ public sealed class XCronClient : IXCronClient
 {
     private const int PageSize = 500;
 
-    /// <summary>
-    /// The client of 0.3 lacks these options, so its programs rely on them to stay as an operator has set them.
-    /// </summary>
-    private static readonly string[] KeptByScheduleCron =
-        ["method", "jitter", "start_at", "end_at", "max_runs", "alert"];
-
     private readonly Servers _servers;
     private readonly TaskFields _fields;
     private readonly TaskCreation _creation;
@@ -66,7 +60,7 @@ public sealed class XCronClient : IXCronClient
         XCronTask task, string? note = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(task);
-        return _creation.CreateAsync(task, kept: [], note ?? _note, cancellationToken);
+        return _creation.CreateAsync(task, note ?? _note, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -287,7 +281,7 @@ public sealed class XCronClient : IXCronClient
             await PostAsync("dismissRun", request.With(field, ApiValues.TextOf(time)), note, cancellationToken));
 
     private async Task<string> IdOfAsync(XCronTask task, CancellationToken cancellationToken) =>
-        (await _creation.CreateAsync(task, KeptByScheduleCron, _note, cancellationToken)).TaskId!;
+        (await _creation.CreateAsync(task, _note, cancellationToken)).TaskId!;
 
     private Task<JsonElement> PostAsync(
         string call, JsonObject request, string? note, CancellationToken cancellationToken) =>

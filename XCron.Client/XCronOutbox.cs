@@ -78,10 +78,6 @@ public sealed class XCronOutbox
         if (task.Delay is not null)
             OutboxCreate.TagDelay(create);
 
-        // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
-        if (task is { Delay: { } delay, Options.Replace: true })
-            create["format"] = TaskFields.FormatOf(_time.GetUtcNow() + delay);
-
         // An instance that is switched off may not know its URL. Another service must not put in its own.
         if ((string?)create["callback"]!["url"] is ['/', ..])
             create.Insert(0, OutboxRow.Application, _application);

@@ -62,6 +62,8 @@ internal static class AnswerSchemas
 
     private static IEnumerable<string> Differences(JsonElement value, JsonElement schema, string path)
     {
+        if (schema.TryGetProperty("oneOf", out var forms) && forms[0].TryGetProperty("$ref", out _))
+            return value.ValueKind == JsonValueKind.Null ? [] : Differences(value, forms[0], path);
         if (schema.TryGetProperty("$ref", out var reference))
         {
             schema = Document.Value.GetProperty("components").GetProperty("schemas")
@@ -75,6 +77,9 @@ internal static class AnswerSchemas
             : [types.GetString()!];
         if (!allowed.Any(type => IsA(value, type)))
             return [$"{path} is {value.GetRawText()}, not {string.Join(" or ", allowed)}"];
+        if (schema.TryGetProperty("enum", out var words)
+            && !words.EnumerateArray().Any(word => JsonElement.DeepEquals(word, value)))
+            return [$"{path} is {value.GetRawText()}, not one of {words}"];
 
         return value.ValueKind switch
         {

@@ -58,6 +58,8 @@ internal sealed partial class ExactOpenApiTests
 
     [TestCase("updateTask", """{"name": "a", "deadline": null, "misfire": null}""", true)]
     [TestCase("updateTask", """{"name": "a", "format": null}""", false)]
+    [TestCase("createTask", """{"type": "once", "format": "+1h", "callback": {"url": "u"}}""", true)]
+    [TestCase("createTask", """{"type": "twice", "format": "+1h", "callback": {"url": "u"}}""", false)]
     [TestCase("changeTasks", """{"name_prefix": "a", "action": "banana"}""", false)]
     [TestCase("setQueue", """{"name": "a", "max_concurrent": -1}""", false)]
     [TestCase("setCalendar", """{"name": "a", "weekdays": ["banana"]}""", false)]
@@ -80,7 +82,14 @@ internal sealed partial class ExactOpenApiTests
     }
 
     [Test]
-    public void Each_object_is_a_component_with_the_name_of_its_place()
+    public void No_shape_inside_a_request_or_response_is_there_twice() => Assert.That(
+        from one in Document["components"]!["schemas"]!.AsObject()
+        where !Regex.IsMatch(one.Key, "(Request|Response)$")
+        select one.Value!.ToJsonString(),
+        Is.Unique);
+
+    [Test]
+    public void Each_object_is_a_component()
     {
         var components = Document["components"]!["schemas"]!.AsObject();
         var objects = Regex.Count(Document.ToJsonString(), "\"properties\":\\{");

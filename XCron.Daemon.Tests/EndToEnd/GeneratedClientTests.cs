@@ -36,7 +36,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         var xcron = new XCronApi(adapter).Xcron;
         var created = await xcron.CreateTask.PostAsync(new()
         {
-            Type = 2, Format = new() { String = "+1h" }, Deadline = new() { String = "2h" }, Name = "typed",
+            Format = new() { String = "+1h" }, Deadline = new() { String = "2h" }, Name = "typed",
             Callback = new() { Url = "http://127.0.0.1:1/settle" },
         });
         string id = created!.Data!.TaskId!;
@@ -63,7 +63,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         declare const process: { argv: string[] };
         const xcron = createClient<paths>({ baseUrl: process.argv[2] });
         const created = await xcron.POST("/xcron/createTask", {
-          body: { type: 2, format: "+1h", name: "typed", callback: { url: "http://127.0.0.1:1/settle" } },
+          body: { type: "once", format: "+1h", name: "typed", callback: { url: "http://127.0.0.1:1/settle" } },
         });
         const id: string = created.data!.data.task_id;
         const found = await xcron.GET("/xcron/queryTask", { params: { query: { task_id: id } } });
@@ -76,6 +76,8 @@ internal sealed class GeneratedClientTests : DaemonFixture
         const right: Partial<Task> = { deadline: "2h", misfire: "skip", callback: { url: "u", body: { id: 1 } } };
         // @ts-expect-error
         const wrong: Partial<Task> = { misfire: "banana" };
+        // @ts-expect-error
+        const never = found.data!.data.last_run?.status === "succeeded";
         """;
 
     private static readonly string Tools = Path.Combine(DocumentsTests.Root, "artifacts", "tools");

@@ -25,7 +25,11 @@ internal sealed class AnswerTypesTests
         var context = ApiHost.Request("GET", "/openapi/v2.json");
         await new ApiHost().Endpoints.HandleAsync(context);
         await context.Response.CompleteAsync();
-        var document = InlinedOpenApi.Of(JsonElement.Parse(((MemoryStream)context.Response.Body).ToArray()));
+        var served = ((MemoryStream)context.Response.Body).ToArray();
+
+        // .ci/examples generates the types of the Express example from this file.
+        await File.WriteAllBytesAsync(Path.Combine(AppContext.BaseDirectory, "openapi.json"), served);
+        var document = InlinedOpenApi.Of(JsonElement.Parse(served));
         var types = new Generator().Write(JsonObject.Create(document)!);
 
         var generated = Path.Combine(AppContext.BaseDirectory, Path.GetFileName(FilePath));

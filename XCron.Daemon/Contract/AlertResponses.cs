@@ -29,6 +29,7 @@ internal sealed record AlertListResponse
 internal sealed record IncidentResponse
 {
     [Description("The kind of incident, such as task_failing.")]
+    [OneOf(ValueSet.ProblemKind)]
     public required string Kind { get; init; }
 
     [Description("The name of the task or node.")]
@@ -92,6 +93,7 @@ internal sealed record SentAlert
     public required string Title { get; init; }
 
     [Description("Either ok or failed.")]
+    [OneOf(ValueSet.AttemptStatus)]
     public required string Status { get; init; }
 
     [Description("Why it failed.")]

@@ -34,6 +34,7 @@ internal sealed record ApplyChange
     public required string Name { get; init; }
 
     [Description("One of create, update and delete.")]
+    [OneOf(ValueSet.ApplyAction)]
     public required string Action { get; init; }
 
     [Description("The fields that an update changes, such as format or callback.headers.Authorization.")]
@@ -73,6 +74,7 @@ internal sealed record ApplyError
     public required int Code { get; init; }
 
     [Description(ResponseTexts.Reason)]
+    [OneOf(ValueSet.ErrorReason)]
     public string? Reason { get; init; }
 
     [Description("What is wrong.")]
@@ -182,6 +184,7 @@ internal sealed record MatchedTask
     public string? Name { get; init; }
 
     [Description(ResponseTexts.Reason)]
+    [OneOf(ValueSet.ErrorReason)]
     public string? Reason { get; init; }
 
     [Description("Why it was refused.")]

@@ -49,6 +49,7 @@ internal sealed record BackfillProgress : IExplained
     public string? Name { get; init; }
 
     [Description("One of running, stopped, done and cancelled.")]
+    [OneOf(ValueSet.BackfillState)]
     public required string State { get; init; }
 
     [Description("The beginning of its range.")]

@@ -23,6 +23,7 @@ internal sealed record JournalChange
     [Description(
         "One of create, update, pause, resume, delete, run, retry, cancel, dismiss, restore and apply. "
         + "For a node: drain, resume, add, remove or lead.")]
+    [OneOf(ValueSet.JournalAction)]
     public required string Action { get; init; }
 
     [Description("One of task, queue, calendar and node.")]

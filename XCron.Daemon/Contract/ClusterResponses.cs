@@ -56,6 +56,7 @@ internal sealed record MemberResponse
     public required string Id { get; init; }
 
     [Description("One of leader, follower, candidate and learner.")]
+    [OneOf(ValueSet.MemberRole)]
     public required string Role { get; init; }
 
     [Description("Whether it is a voting member.")]
@@ -168,6 +169,7 @@ internal sealed record ProgressResponse
 internal sealed record WhoAmIResponse
 {
     [Description("The role of the key or token: none, read, operate, write or admin.")]
+    [OneOf(ValueSet.KeyRole)]
     public required string Role { get; init; }
 
     [Description("Whether the cluster requires an API key or a token.")]

@@ -12,6 +12,7 @@ internal sealed record TaskEvent
     public string? Name { get; init; }
 
     [Description("Its state; null if it was deleted.")]
+    [OneOf(ValueSet.TaskState)]
     public required string? State { get; init; }
 
     [Description("When it runs next.")]

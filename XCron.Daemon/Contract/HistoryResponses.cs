@@ -38,6 +38,7 @@ internal sealed record PastRunResponse
     public required string? RunId { get; init; }
 
     [Description("One of ok, failed, skipped, cancelled, deleted, dismissed and attempt_failed.")]
+    [OneOf(ValueSet.PastRunStatus)]
     public required string Status { get; init; }
 
     [Description("The time for which the run was scheduled.")]
@@ -71,6 +72,7 @@ internal sealed record PastRunResponse
     public string? ErrorText { get; init; }
 
     [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
+    [OneOf(ValueSet.RunWork)]
     public string? Work { get; init; }
 
     [Description("The last message of the worker.")]

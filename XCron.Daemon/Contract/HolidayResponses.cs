@@ -33,6 +33,7 @@ internal sealed record HolidayGroup
     public required string Text { get; init; }
 
     [Description("What its days become: off, on, skip or undecided.")]
+    [OneOf(ValueSet.DayMeaning)]
     public required string Meaning { get; init; }
 
     [Description("The number of its days.")]

@@ -112,6 +112,7 @@ internal sealed record RejectedLine
     public required int Code { get; init; }
 
     [Description(ResponseTexts.Reason)]
+    [OneOf(ValueSet.ErrorReason)]
     public string? Reason { get; init; }
 
     [Description("What is wrong with it.")]

@@ -215,6 +215,7 @@ internal sealed record EndpointResponse
 
     [Description("healthy, or failing if its last request failed. While retries wait for their budget: backing_off if "
         + "nothing succeeds, and catching_up if they do.")]
+    [OneOf(ValueSet.EndpointState)]
     public required string State { get; init; }
 
     [Description("Requests per second in the last minute.")]

@@ -37,6 +37,7 @@ internal sealed record PlannedRun
     public required Moment ScheduledTime { get; init; }
 
     [Description("What the service may have done so far, as in listRuns.")]
+    [OneOf(ValueSet.RunWork)]
     public string? Work { get; init; }
 
     [Description("The earlier attempt that work is due to.")]

@@ -135,8 +135,8 @@ internal static class ResponseJson
 internal sealed partial class ResponseTypes : JsonSerializerContext;
 
 /// <summary>
-/// Makes a record a named component of the OpenAPI document. Generated clients name a class after it, so never add,
-/// change or remove the name of a record that was released.
+/// Names a record in the OpenAPI document and the reference. Otherwise the document has the name of the record, with
+/// Data in place of Response. Generated clients name a class after it, so never change a name that was released.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class, Inherited = false)]
 internal sealed class SchemaAttribute(string name) : Attribute

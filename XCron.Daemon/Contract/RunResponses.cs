@@ -26,12 +26,14 @@ internal record RunResponse
     public int? Attempt { get; init; }
 
     [Description("One of ok, failed, skipped, cancelled, running, waiting and due.")]
+    [OneOf(ValueSet.RunStatus)]
     public required string Status { get; init; }
 
     [Description("For a run that waits for another attempt: when that begins at the earliest.")]
     public Moment? NextAttemptTime { get; init; }
 
     [Description("In listRuns, what the row needs: retry, make_up, wait or none. retryRun does the first two.")]
+    [OneOf(ValueSet.RunRepair)]
     public string? Repair { get; init; }
 
     [Description("With in_order or needs: the time that holds this one back.")]
@@ -47,6 +49,7 @@ internal record RunResponse
     public string? Caution { get; init; }
 
     [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
+    [OneOf(ValueSet.RunWork)]
     public string? Work { get; init; }
 
     [Description("The earlier attempt that work is due to, in words.")]
@@ -63,6 +66,7 @@ internal record RunResponse
 
     [Description("With status=outstanding: paused, queue, earlier_run, running, retrying, failed, skipped, "
         + "cancelled, needs or late.")]
+    [OneOf(ValueSet.RunCause)]
     public string? Cause { get; init; }
 
     [Description("True if the task has got another URL since this run.")]
@@ -186,10 +190,12 @@ internal sealed record TaskTime : IExplained
     public required Moment ScheduledTime { get; init; }
 
     [Description("What the time needs: retry, make_up, wait or none. retryRun does the first two.")]
+    [OneOf(ValueSet.RunRepair)]
     public string? Repair { get; init; }
 
     [Description("Why the time is not done: paused, queue, earlier_run, running, retrying, failed, skipped, "
         + "cancelled, needs, late or missing. In next_repair, only a task in order has it.")]
+    [OneOf(ValueSet.RunCause)]
     public string? Cause { get; init; }
 
     [Description("With cause: how many due times wait behind it.")]
@@ -223,6 +229,7 @@ internal sealed record TaskTime : IExplained
     public string? Host { get; init; }
 
     [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
+    [OneOf(ValueSet.RunWork)]
     public string? Work { get; init; }
 
     [Description("The attempt that work follows from.")]
@@ -369,6 +376,7 @@ internal sealed record RefusedRun
     public required string RunId { get; init; }
 
     [Description(ResponseTexts.Reason)]
+    [OneOf(ValueSet.ErrorReason)]
     public string? Reason { get; init; }
 
     [Description("Why it was refused.")]
@@ -416,6 +424,7 @@ internal sealed record DismissedStep
 internal record CallbackTestResponse
 {
     [Description("Either ok or failed.")]
+    [OneOf(ValueSet.AttemptStatus)]
     public required string Status { get; init; }
 
     [Description("The HTTP status of the response.")]

@@ -20,6 +20,7 @@ internal sealed record StatusResponse
 internal sealed record Finding : IExplained
 {
     [Description("Such as node_down, or the kind of an incident. Later versions add kinds.")]
+    [OneOf(ValueSet.ProblemKind)]
     public required string Kind { get; init; }
 
     [Description("Up to three lines: what happened, the details, and what to do. In the language of Accept-Language.")]
@@ -35,6 +36,7 @@ internal sealed record Finding : IExplained
     public IReadOnlyList<NextStep>? Actions { get; init; }
 
     [Description("The kind of the problem that causes this one. It is then no problem of its own.")]
+    [OneOf(ValueSet.ProblemKind)]
     public string? CausedBy { get; init; }
 
     [Description("The node, task, queue, calendar, family or alert address that it is about.")]

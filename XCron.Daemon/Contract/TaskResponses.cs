@@ -28,6 +28,7 @@ internal sealed record CreateResponse : ResponseWithChanges
     public bool Existing { get; init; }
 
     [Description(ResponseTexts.ExistingState)]
+    [OneOf(ValueSet.TaskState)]
     public string? State { get; init; }
 
     [Description(ResponseTexts.Replaced)]
@@ -47,6 +48,7 @@ internal sealed record CreateResult : ResponseWithWarnings
     public required int Code { get; init; }
 
     [Description(ResponseTexts.Reason)]
+    [OneOf(ValueSet.ErrorReason)]
     public string? Reason { get; init; }
 
     [Description("What is wrong with the task.")]
@@ -62,6 +64,7 @@ internal sealed record CreateResult : ResponseWithWarnings
     public bool Existing { get; init; }
 
     [Description(ResponseTexts.ExistingState)]
+    [OneOf(ValueSet.TaskState)]
     public string? State { get; init; }
 
     [Description(ResponseTexts.Replaced)]
@@ -96,6 +99,7 @@ internal sealed record ChangeResponse : ResponseWithChanges
     public Moment? ScheduledTime { get; init; }
 
     [Description("For retryRun: it is retry or make_up if it sends the time, otherwise wait or none.")]
+    [OneOf(ValueSet.RunRepair)]
     public string? Repair { get; init; }
 
     [Description("For retryRun: true if the time is known to need a success.")]
@@ -147,6 +151,7 @@ internal sealed record TaskResponse
     public required string Description { get; init; }
 
     [Description("One of scheduled, waiting, running, paused, completed, failed, expired.")]
+    [OneOf(ValueSet.TaskState)]
     public required string State { get; init; }
 
     [Description("How many runs have ended.")]

@@ -12,6 +12,9 @@ namespace XCron.Daemon.Definitions;
 /// <summary>Tells the type of a task from its name or its format, and explains a format that fits no type.</summary>
 internal static class TaskTypes
 {
+    /// <summary>What a request can give in place of the numbers 1 and 2.</summary>
+    public static readonly string[] Words = ["periodic", "once"];
+
     /// <summary>No time has these, so most schedules are known without the slow parser of dates.</summary>
     private static readonly SearchValues<byte> OnlyInSchedules = SearchValues.Create("@*?"u8);
 

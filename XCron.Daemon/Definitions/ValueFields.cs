@@ -211,6 +211,7 @@ internal sealed class TypeField(string name, int number)
         var field = base.Describe(use) with { Range = ((int)TaskType.Periodic, (int)TaskType.OneShot) };
         return use != FieldUse.Create ? field : field with
         {
+            Choices = TaskTypes.Words,
             Doc = $"{Doc} By default it follows from format. The words \"periodic\" and \"once\" work too.",
             IsRequired = false,
         };

@@ -46,7 +46,7 @@ internal static class OpenApiDocument
     {
         var answers = new List<FieldTable>();
         using var stream = new MemoryStream();
-        using (var json = new Utf8JsonWriter(stream, new JsonWriterOptions { Indented = true }))
+        using (var json = new Utf8JsonWriter(stream))
         {
             json.WriteStartObject();
             json.WriteString("openapi"u8, "3.1.0"u8);
@@ -283,7 +283,7 @@ internal sealed class OpenApiEndpoint(string version) : IStreamEndpoint
 {
     private readonly Lazy<byte[]> _document = new(() => OpenApiDocument.Write(version));
 
-    private static ReadOnlySpan<byte> ServerUrl => "\"url\": \""u8;
+    private static ReadOnlySpan<byte> ServerUrl => "\"url\":\""u8;
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {

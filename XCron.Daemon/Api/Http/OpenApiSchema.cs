@@ -32,10 +32,12 @@ internal static class OpenApiSchema
     }
 
     /// <summary>A reference to a component of the document.</summary>
-    public static void WriteReference(Utf8JsonWriter json, FieldTable table)
+    public static void WriteReference(Utf8JsonWriter json, FieldTable table, string? description = null)
     {
         json.WriteStartObject();
         json.WriteString("$ref"u8, $"#/components/schemas/{table.Schema}");
+        if (description is not null)
+            json.WriteString("description"u8, description);
         json.WriteEndObject();
     }
 
@@ -48,6 +50,10 @@ internal static class OpenApiSchema
             json.WriteString("type"u8, TypeName(FieldType.Array));
             WriteValue(json, "items", field.Type, field);
         }
+        else if (field is { Type: FieldType.Integer, Choices: not null })
+        {
+            WriteForms(json, field);
+        }
         else
         {
             json.WriteString("type"u8, TypeName(field.Type));
@@ -59,6 +65,8 @@ internal static class OpenApiSchema
 
     private static void WriteFields(Utf8JsonWriter json, FieldTable table)
     {
+        if (table is { Schema: null, Record: { } record })
+            json.WriteString(OpenApiNames.Title, record);
         if (table.Fields.Any(static field => !field.IsOfResponse))
             json.WriteBoolean("additionalProperties"u8, false);
         if (table.Fields.Any(static field => field.IsRequired))
@@ -84,7 +92,7 @@ internal static class OpenApiSchema
         var fields = field.Fields?.Invoke();
         if (field.Type == FieldType.Object && fields is { Schema: not null })
         {
-            WriteReference(json, fields);
+            WriteReference(json, fields, DescriptionOf(field));
             return;
         }
 
@@ -151,7 +159,13 @@ internal static class OpenApiSchema
     /// <summary>Writes the field's limits for one of its types, or for the type of its elements.</summary>
     private static void WriteLimits(Utf8JsonWriter json, FieldType type, Field field)
     {
-        // Responses get no limits, so that a generated client can read later versions.
+        if (type == FieldType.Text && field.Choices is { } choices)
+        {
+            WriteChoices(json, choices, field);
+            return;
+        }
+
+        // Responses get no other limits, so that a generated client can read later versions.
         if (field.IsOfResponse)
             return;
         switch (type)
@@ -159,12 +173,6 @@ internal static class OpenApiSchema
             case FieldType.Integer or FieldType.Number when field.Range is var (least, most):
                 json.WriteNumber("minimum"u8, least);
                 json.WriteNumber("maximum"u8, most);
-                break;
-            case FieldType.Text when field.Choices is { } choices:
-                json.WriteStartArray("enum"u8);
-                foreach (var choice in field.IsNullable ? choices.Append<string?>(null) : choices)
-                    json.WriteStringValue(choice);
-                json.WriteEndArray();
                 break;
             case FieldType.Text when field.TakesDuration || field.Holds == TextKind.Name:
                 json.WriteString("pattern"u8, field.TakesDuration ? DurationPattern : NamePattern);
@@ -179,6 +187,19 @@ internal static class OpenApiSchema
         }
     }
 
+    private static void WriteChoices(Utf8JsonWriter json, IReadOnlyList<string> choices, Field field)
+    {
+        if (field.ChoicesName is { } name)
+            json.WriteString(OpenApiNames.Title, name);
+        json.WriteStartArray(field.HasOpenChoices ? "examples"u8 : "enum"u8);
+
+        // Choices with a name become a component, and the place that refers to it allows null.
+        var hasNull = field is { IsNullable: true, ChoicesName: null };
+        foreach (var choice in hasNull ? choices.Append<string?>(null) : choices)
+            json.WriteStringValue(choice);
+        json.WriteEndArray();
+    }
+
     /// <summary>
     /// The JSON types that a request can give. Names and ids can be sent as numbers too, but are listed only as texts,
     /// because a long number loses digits in JavaScript.
@@ -187,6 +208,7 @@ internal static class OpenApiSchema
     {
         { Type: FieldType.ObjectOrArray } => [FieldType.Object, FieldType.Array],
         { Type: FieldType.ObjectOrText } => [FieldType.Object, FieldType.Text],
+        { Type: FieldType.Integer, Choices: not null } => [FieldType.Integer, FieldType.Text],
         { TakesDuration: true } => [FieldType.Number, FieldType.Text],
         { TakesNumber: true, Holds: not (TextKind.Name or TextKind.TaskId) } => [FieldType.Text, FieldType.Number],
         _ => [field.Type],

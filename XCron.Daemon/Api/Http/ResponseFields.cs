@@ -1,9 +1,12 @@
 using System.ComponentModel;
 using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
+using XCron.Daemon.Api.Operations.Changes;
+using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
@@ -56,6 +59,7 @@ internal static class ResponseFields
     private static FieldTable Of(Type record) => new("", [.. ResponseJson.ContractOf(record).Properties.Select(Of)])
     {
         Schema = record.GetCustomAttribute<SchemaAttribute>()?.Name,
+        Record = record.Name.Replace("Response", "Data", StringComparison.Ordinal),
     };
 
     private static Field Of(JsonPropertyInfo property)
@@ -71,6 +75,7 @@ internal static class ResponseFields
         var isRecord = ResponseJson.ContractOf(inner).Kind == JsonTypeInfoKind.Object;
         var doc = ResponseJson.Find<DescriptionAttribute>(property)?.Description
             ?? throw new InvalidOperationException($"{property.DeclaringType}.{property.Name} has no description.");
+        var set = ResponseJson.Find<OneOfAttribute>(property)?.Set;
         return new Field(property.Name, TypeOf(type))
         {
             Doc = inner == typeof(Moment) ? $"{doc} In Unix seconds, with up to three decimals." : doc,
@@ -81,8 +86,38 @@ internal static class ResponseFields
                 : ResponseJson.Find<WrittenWithAttribute>(property) is not null,
             Fields = isRecord ? () => Of(inner) : null,
             ValueType = isCollection && !isRecord ? TypeOf(inner) : null,
+            Choices = set is { } known ? WordsOf(known) : null,
+            ChoicesName = set?.ToString(),
+            HasOpenChoices = set is ValueSet.ProblemKind or ValueSet.ErrorReason,
         };
     }
+
+    /// <summary>The tests of the API fail on a response with a word that is missing here.</summary>
+    private static string[] WordsOf(ValueSet set) => set switch
+    {
+        ValueSet.TaskState => TaskWords.States,
+        ValueSet.RunStatus => ["ok", "failed", "skipped", "cancelled", "running", "waiting", "due"],
+        ValueSet.PastRunStatus => ListHistoryOperation.Statuses,
+        ValueSet.AttemptStatus => ["ok", "failed"],
+        ValueSet.RunWork => ["done", "failed", "unknown", "not_started"],
+        ValueSet.RunRepair => [RepairWords.Retry, RepairWords.MakeUp, RepairWords.Wait, RepairWords.None],
+        ValueSet.RunCause =>
+        [
+            RunCauses.Paused, RunCauses.Queue, RunCauses.EarlierRun, RunCauses.Running, RunCauses.Retrying,
+            RunCauses.Failed, RunCauses.Skipped, RunCauses.Cancelled, RunCauses.Needs, RunCauses.Missing, "late",
+        ],
+        ValueSet.BackfillState =>
+            [BackfillWords.Running, BackfillWords.Stopped, BackfillWords.Done, BackfillWords.Cancelled],
+        ValueSet.EndpointState =>
+            [EndpointStates.Healthy, EndpointStates.Failing, EndpointStates.BackingOff, EndpointStates.CatchingUp],
+        ValueSet.MemberRole => ["leader", "follower", "candidate", "learner"],
+        ValueSet.KeyRole => [.. Enum.GetValues<ApiRole>().Select(static role => role.Name())],
+        ValueSet.ApplyAction => ["create", "update", "delete"],
+        ValueSet.JournalAction => JournalPresenter.Actions[1..],
+        ValueSet.DayMeaning => ["off", "on", "skip", "undecided"],
+        ValueSet.ProblemKind => [.. ProblemKinds.All.Keys.Order(StringComparer.Ordinal)],
+        ValueSet.ErrorReason => [.. ApiReason.ByCode.Values.SelectMany(static reasons => reasons).Distinct()],
+    };
 
     private static FieldType TypeOf(Type type) =>
         type == typeof(string) || type == typeof(Wording) ? FieldType.Text

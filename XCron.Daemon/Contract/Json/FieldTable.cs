@@ -29,6 +29,9 @@ internal sealed class FieldTable
     /// <summary>The name of the component in the OpenAPI document. Null if the table is written inline.</summary>
     public string? Schema { get; init; }
 
+    /// <summary>The record from which the fields of a response come. It names a component without a Schema.</summary>
+    public string? Record { get; init; }
+
     public static FieldTable Empty { get; } = new("", []);
 
     public IReadOnlyList<Field> Fields => _fields;
@@ -140,6 +143,12 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
 
     /// <summary>For OpenAPI: the words that the field or its elements can be. Null for any text.</summary>
     public IReadOnlyList<string>? Choices { get; init; }
+
+    /// <summary>For OpenAPI: the name of the choices, if several fields share them.</summary>
+    public string? ChoicesName { get; init; }
+
+    /// <summary>For OpenAPI: whether later versions can add choices.</summary>
+    public bool HasOpenChoices { get; init; }
 
     /// <summary>For OpenAPI: the limits of the number, or of the elements.</summary>
     public (double Least, double Most)? Range { get; init; }

@@ -1,16 +1,15 @@
 // Cancels the orders that are not paid in time. docs/guides/orders.md explains it.
-import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import express, { type Request } from 'express'
+import express from 'express'
 import Database from 'libsql'
+import { isGenuine, XCron } from './xcron.js'
 
 interface Order { id: string, expires: number }
-interface Created { data: { results: { code: number, message?: string }[] } }
 
 const port = Number(process.env.PORT || 8080)
 const paySeconds = Number(process.env.PAY_SECONDS || 1800)
-const nodes = (process.env.XCRON_NODES || 'http://localhost:8000').split(' ')
-const apiKey = process.env.XCRON_API_KEY
+const xcron = new XCron((process.env.XCRON_NODES || 'http://localhost:8000').split(' '), process.env.XCRON_API_KEY)
 const callbackUrl = process.env.CALLBACK_URL || `http://localhost:${port}`
 const cancelUrl = new URL(`${callbackUrl}/xcron/cancel`)
 const secret = Buffer.from((process.env.WEBHOOK_SECRET ?? '').replace('whsec_', ''), 'base64')
@@ -36,36 +35,15 @@ function cancel(order: Order): void {
   db.prepare("UPDATE orders SET has_task = 0 WHERE id = ? AND status = 'unpaid'").run(order.id)
 }
 
-function isGenuine(request: Request, body: Buffer): boolean {
-  const sent = request.get('webhook-timestamp')
-  const isRecent = Math.abs(now() - Number(sent)) <= 300
-  const names = Object.keys(request.headers).filter(name => name.startsWith('x-xcron-') && name !== 'x-xcron-signature')
-
-  // The URL is that of the task, because a proxy may have changed the host and the path of the request.
-  const lines = ['xcron-v1', 'POST', cancelUrl.host, cancelUrl.pathname, request.get('webhook-id'), sent]
-  const head = [...lines, ...names.sort().map(name => `${name}:${request.get(name)}`), '', ''].join('\n')
-  const hmac = createHmac('sha256', secret).update(head).update(body)
-  const expected = Buffer.from(`v1,${hmac.digest('base64')}`)
-  return isRecent && (request.get('x-xcron-signature') ?? '').split(' ').map(given => Buffer.from(given))
-    .some(given => given.length === expected.length && timingSafeEqual(given, expected))
-}
-
 /** Each time of an order has its own task. So it is safe to send a task twice or late, also from two instances. */
-async function createTasks(node: string, orders: Order[]): Promise<void> {
+async function createTasks(orders: Order[]): Promise<void> {
   const tasks = orders.map(({ id, expires }) => ({
-    name: `order/${id}/cancel/${expires}`, format: String(expires), if_past: 'run',
+    name: `order/${id}/cancel/${expires}`, format: String(expires), if_past: 'run' as const,
     callback: { url: cancelUrl.href, timeout: '10s', body: { id, expires } },
   }))
-  const response = await fetch(`${node}/xcron/createTasks`, {
-    method: 'POST',
-    headers: { 'Content-Type': 'application/json', ...(apiKey ? { Authorization: `Bearer ${apiKey}` } : {}) },
-    body: JSON.stringify({ tasks }),
-    signal: AbortSignal.timeout(5000),
-  })
-  if (!response.ok) throw new Error(await response.text())
 
   // The call succeeds even if xcron refuses some of its tasks. An order may have been extended during the call.
-  const { results } = (await response.json() as Created).data
+  const { results } = await xcron.post('createTasks', { tasks })
   const mark = db.prepare('UPDATE orders SET has_task = 1 WHERE id = ? AND expires = ?')
   for (const [index, { id, expires }] of orders.entries()) {
     if (results[index].code === 0) mark.run(id, expires)
@@ -73,18 +51,17 @@ async function createTasks(node: string, orders: Order[]): Promise<void> {
   }
 }
 
-/** Gives each unpaid order its task. After a failure, it asks the next node. */
+/** Gives each unpaid order its task. */
 async function sendTasks(): Promise<never> {
-  for (let failures = 0; ; await sleep(1000)) {
+  for (; ; await sleep(1000)) {
     try {
       const orders = db.prepare(
         "SELECT id, expires FROM orders WHERE has_task = 0 AND status = 'unpaid' ORDER BY expires LIMIT 500")
         .all() as Order[]
       orders.filter(order => order.expires <= now()).forEach(cancel)
       const waiting = orders.filter(order => order.expires > now())
-      if (waiting.length > 0) await createTasks(nodes[failures % nodes.length], waiting)
+      if (waiting.length > 0) await createTasks(waiting)
     } catch (failure) {
-      failures++
       console.error('Orders wait for their tasks.', failure)
     }
   }
@@ -95,7 +72,7 @@ const app = express()
 // The signature covers the bytes as they came, so this route must stand before express.json().
 app.post('/xcron/cancel', express.raw({ type: '*/*' }), (request, response) => {
   const body: unknown = request.body
-  if (!Buffer.isBuffer(body) || !isGenuine(request, body)) return response.sendStatus(401)
+  if (!Buffer.isBuffer(body) || !isGenuine(secret, cancelUrl, request.headers, body)) return response.sendStatus(401)
   if (request.get('x-xcron-test') !== 'true') cancel(JSON.parse(body.toString()) as Order)
   return response.sendStatus(200)
 })

@@ -1,6 +1,5 @@
 """Cancels the orders that are not paid in time. docs/guides/orders.md explains it."""
 import base64
-import hmac
 import json
 import math
 import os
@@ -10,18 +9,16 @@ import time
 import uuid
 from contextlib import closing
 from typing import NamedTuple
-from urllib.error import HTTPError
-from urllib.parse import urlsplit
-from urllib.request import Request, urlopen
 
 from flask import Flask, abort, request
 
+from xcron import XCron, is_genuine
+
 PORT = int(os.getenv("PORT") or 8080)
 PAY_SECONDS = int(os.getenv("PAY_SECONDS") or 1800)
-NODES = (os.getenv("XCRON_NODES") or "http://localhost:8000").split()
-API_KEY = os.getenv("XCRON_API_KEY")
+XCRON = XCron((os.getenv("XCRON_NODES") or "http://localhost:8000").split(), os.getenv("XCRON_API_KEY"))
 CALLBACK_URL = os.getenv("CALLBACK_URL") or f"http://localhost:{PORT}"
-CANCEL_URL = urlsplit(f"{CALLBACK_URL}/xcron/cancel")
+CANCEL_URL = f"{CALLBACK_URL}/xcron/cancel"
 DATABASE = os.getenv("DATABASE") or "shop.db"
 SECRET = base64.b64decode(os.getenv("WEBHOOK_SECRET", "").removeprefix("whsec_"))
 if len(SECRET) < 24:
@@ -54,36 +51,13 @@ def cancel(order: Order) -> None:
     change("UPDATE orders SET has_task = 0 WHERE id = ? AND status = 'unpaid'", order.id)
 
 
-def is_genuine(body: bytes) -> bool:
-    run, sent = request.headers.get("webhook-id", ""), request.headers.get("webhook-timestamp", "")
-    if not sent.isdecimal() or abs(time.time() - float(sent)) > 300:
-        return False
-
-    # The URL is that of the task, because a proxy may have changed the host and the path of the request.
-    host = CANCEL_URL.netloc.lower().removesuffix(":443" if CANCEL_URL.scheme == "https" else ":80")
-    lines = ["xcron-v1", "POST", host, CANCEL_URL.path, run, sent]
-    names = sorted({name.lower() for name in request.headers.keys()} - {"x-xcron-signature"})
-    lines += [f"{name}:{request.headers[name]}" for name in names if name.startswith("x-xcron-")]
-    expected = b"v1," + base64.b64encode(hmac.digest(SECRET, "\n".join([*lines, "", ""]).encode() + body, "sha256"))
-    signatures = request.headers.get("X-Xcron-Signature", "").encode().split()
-    return any(hmac.compare_digest(given, expected) for given in signatures)
-
-
-def create_tasks(node: str, orders: list[Order]) -> None:
+def create_tasks(orders: list[Order]) -> None:
     """Each time of an order has its own task. So it is safe to send a task twice or late, also from two instances."""
     tasks = [{
         "name": f"order/{order.id}/cancel/{order.expires}", "format": str(order.expires), "if_past": "run",
-        "callback": {"url": CANCEL_URL.geturl(), "timeout": "10s", "body": order._asdict()},
+        "callback": {"url": CANCEL_URL, "timeout": "10s", "body": order._asdict()},
     } for order in orders]
-    call = Request(f"{node}/xcron/createTasks", json.dumps({"tasks": tasks}).encode())
-    call.add_header("Content-Type", "application/json")
-    if API_KEY:
-        call.add_header("Authorization", f"Bearer {API_KEY}")
-    try:
-        with urlopen(call, timeout=5) as response:
-            results = json.load(response)["data"]["results"]
-    except HTTPError as refusal:
-        raise RuntimeError(refusal.read().decode()) from refusal
+    results = XCRON.post("createTasks", {"tasks": tasks})["results"]
 
     # The call succeeds even if xcron refuses some of its tasks. An order may have been extended during the call.
     for order, result in zip(orders, results):
@@ -94,9 +68,8 @@ def create_tasks(node: str, orders: list[Order]) -> None:
 
 
 def send_tasks() -> None:
-    """Gives each unpaid order its task. After a failure, it asks the next node."""
+    """Gives each unpaid order its task."""
     query = "SELECT id, expires FROM orders WHERE has_task = 0 AND status = 'unpaid' ORDER BY expires LIMIT 500"
-    failures = 0
     while True:
         try:
             with closing(connect()) as db:
@@ -108,9 +81,8 @@ def send_tasks() -> None:
                 else:
                     waiting.append(order)
             if waiting:
-                create_tasks(NODES[failures % len(NODES)], waiting)
+                create_tasks(waiting)
         except Exception as failure:
-            failures += 1
             app.logger.error("Orders wait for their tasks. %s", failure)
         time.sleep(1)
 
@@ -119,7 +91,7 @@ def send_tasks() -> None:
 def receive() -> str:
     # The signature covers the bytes as they came, and not the parsed JSON.
     body = request.get_data()
-    if not is_genuine(body):
+    if not is_genuine(SECRET, CANCEL_URL, request.headers.items(), body):
         abort(401)
     if request.headers.get("X-Xcron-Test") != "true":
         cancel(Order(**json.loads(body)))

@@ -17,6 +17,7 @@ internal static class KindFilter
     public static readonly Field TypeField = new("type", FieldType.Integer, TaskFields.Type.Expected)
     {
         Range = ((int)TaskType.Periodic, (int)TaskType.OneShot),
+        Choices = TaskTypes.Words,
     };
 
     public static readonly Field FamilyField = new("family", FieldType.Text, FieldRefusals.Family)

@@ -30,7 +30,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     private const string EndedUntil = "ended_until";
 
     /// <summary>In the order of <see cref="HistoryStatus"/>.</summary>
-    private static readonly string[] Statuses =
+    public static readonly string[] Statuses =
         ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed", AttemptFailed];
 
     private static readonly ApiError Busy = new(

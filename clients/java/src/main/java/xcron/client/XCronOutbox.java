@@ -97,10 +97,6 @@ public final class XCronOutbox implements AutoCloseable {
             OutboxCreate.tagDelay(create);
         }
 
-        // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
-        task.getDelay().filter(delay -> create.has("if_exists"))
-            .map(Duration.between(Instant.EPOCH, Instant.now())::plus)
-            .ifPresent(time -> create.put("format", Long.toString(ApiValues.wholeSecondsOf(time))));
         ApiValues.with(create, "if_past", task.getSchedule().isPresent() ? null : "run");
 
         // An instance that is switched off may not know its URL. Another service must not put in its own.
