@@ -368,12 +368,13 @@ internal sealed class OpenApiTests
     [Test]
     public void Every_reference_leads_somewhere()
     {
-        var schemas = _served.GetProperty("components").GetProperty("schemas");
+        var components = _served.GetProperty("components");
 
         foreach (var reference in ReferencesIn(_served).Distinct())
         {
-            Assert.That(reference, Does.StartWith("#/components/schemas/"));
-            Assert.That(schemas.TryGetProperty(reference[21..], out _), Is.True, reference);
+            Assert.That(reference, Does.StartWith("#/components/"));
+            var path = reference.Split('/');
+            Assert.That(components.GetProperty(path[2]).TryGetProperty(path[3], out _), Is.True, reference);
         }
     }
 

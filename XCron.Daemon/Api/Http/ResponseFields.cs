@@ -113,7 +113,7 @@ internal static class ResponseFields
         ValueSet.MemberRole => ["leader", "follower", "candidate", "learner"],
         ValueSet.KeyRole => [.. Enum.GetValues<ApiRole>().Select(static role => role.Name())],
         ValueSet.ApplyAction => ["create", "update", "delete"],
-        ValueSet.JournalAction => JournalPresenter.Actions[1..],
+        ValueSet.JournalAction => JournalPresenter.Actions,
         ValueSet.DayMeaning => ["off", "on", "skip", "undecided"],
         ValueSet.ProblemKind => [.. ProblemKinds.All.Keys.Order(StringComparer.Ordinal)],
         ValueSet.ErrorReason => [.. ApiReason.ByCode.Values.SelectMany(static reasons => reasons).Distinct()],

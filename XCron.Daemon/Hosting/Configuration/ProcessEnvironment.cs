@@ -86,16 +86,24 @@ internal sealed record ProcessEnvironment
         }
     }
 
+    /// <summary>A DNS server that does not respond must not hold up the start, so this waits for a second.</summary>
     private static IPAddress[] AddressesOf(string host)
     {
-        try
+        IPAddress[] found = [];
+        var lookup = new Thread(LookUp) { IsBackground = true };
+        lookup.Start();
+        return lookup.Join(TimeSpan.FromSeconds(1)) ? found : [];
+
+        void LookUp()
         {
-            // A DNS server that does not respond must not hold up the start.
-            return Dns.GetHostAddressesAsync(host).WaitAsync(TimeSpan.FromSeconds(2)).GetAwaiter().GetResult();
-        }
-        catch (Exception failure) when (failure is SocketException or TimeoutException)
-        {
-            return [];
+            try
+            {
+                found = Dns.GetHostAddresses(host);
+            }
+            catch (SocketException)
+            {
+                // The name is unknown here.
+            }
         }
     }
 
