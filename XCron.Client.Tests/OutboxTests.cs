@@ -253,7 +253,7 @@ internal sealed class OutboxTests(string kind)
         await ScheduleAsync(
             shop,
             XCronTask.At("late/moved", due, "/jobs/a"),
-            XCronTask.After("late/moved", Hour, "/jobs/a", options: later),
+            XCronTask.After("late/moved", 3 * Hour, "/jobs/a", options: later),
             XCronTask.At("late/paid", due, "/jobs/a"),
             XCronTask.At("late/unpaid", due, "/jobs/a"));
         await DeleteAsync(shop, "late/paid");

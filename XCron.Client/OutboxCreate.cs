@@ -31,12 +31,11 @@ internal sealed class OutboxCreate
             Fields["callback"]!["url"] = callbackUrl?.TrimEnd('/') + path;
 
         // With a fixed time, a row that is sent twice finds its own task.
-        if (!IsPeriodic && Format is ['+', .. var digits, 's']
-            && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds))
+        if (!IsPeriodic && OutboxRow.DelayOf(Format) is { } seconds)
         {
             _delay = Format;
             _delayMs = seconds * 1000;
-            Fields["format"] = (((row.CreatedMs + 999) / 1000) + seconds).ToString(CultureInfo.InvariantCulture);
+            Fields["format"] = (row.DueMsOf(_delay)!.Value / 1000).ToString(CultureInfo.InvariantCulture);
         }
     }
 

@@ -36,6 +36,14 @@ internal sealed record OutboxRow(long Id, string Name, string? Task, string? Err
             ? (long)Math.Round(seconds * 1000)
             : null;
 
+    /// <summary>The seconds of a delay such as "+20s", or null for another text.</summary>
+    public static long? DelayOf(string? format) => format is ['+', .. var digits, 's']
+        && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) ? seconds : null;
+
+    /// <summary>The due time of a one-time task of this row. A delay counts from the second after the insert.</summary>
+    public long? DueMsOf(string? format) =>
+        DelayOf(format) is { } seconds ? (((CreatedMs + 999) / 1000) + seconds) * 1000 : TimeOf(format);
+
     /// <summary>Whether a direct call in place of this row would have replaced a task before it was due.</summary>
     public bool ReplacesBefore(long dueMs) => CreatedMs < dueMs && FieldOf("if_exists") == "replace";
 
@@ -47,7 +55,7 @@ internal sealed record OutboxRow(long Id, string Name, string? Task, string? Err
 
         // A callback with the row's own time can come from the row, which is removed only after it was sent.
         var isMoved = Error is null && ReplacesBefore(scheduledMs)
-            && TimeOf(FieldOf("format")) is { } dueMs && dueMs != scheduledMs;
+            && DueMsOf(FieldOf("format")) is { } dueMs && dueMs != scheduledMs;
         return isMoved ? "the outbox has a new time for this task" : null;
     }
 

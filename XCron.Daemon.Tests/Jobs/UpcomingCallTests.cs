@@ -44,7 +44,8 @@ internal sealed class UpcomingCallTests : IDisposable
     [TestCase(""", "until": "+3h" """, "", "order/* 1")]
     [TestCase(""", "until": "+3h" """, """ "deadline": 60 """, "")]
     [TestCase(""", "until": "+30h" """, "", "")]
-    public async Task A_paused_order_is_listed_if_it_runs_in_the_span_or_waits_for_a_person(string until, string options, string rows)
+    public async Task A_paused_order_is_listed_if_it_runs_in_the_span_or_waits_for_a_person(
+        string until, string options, string rows)
     {
         await _world.CreateAsync("order/1", "+2h", options);
         await _world.DoAsync("pauseTask", $$"""{"name": "order/1" {{until}} }""");

@@ -56,11 +56,16 @@ internal sealed class KnownMachines(
             return true;
 
         // Rootless Podman forwards a published port from the container's own address, whoever has called.
-        if (await LeadToAsync([_own], address).ConfigureAwait(false))
-            return !options.IsInContainer;
+        if (options.IsInContainer)
+        {
+            await _own.RenewAsync(MaxAge).ConfigureAwait(false);
+            if (_own.Value.Contains(address))
+                return false;
+        }
 
         string[] hosts = [.. knownHosts().Distinct()];
-        if (await LeadToAsync([.. hosts.Select(AddressesOf)], address).ConfigureAwait(false))
+        Renewable<IPAddress>[] own = options.IsInContainer ? [] : [_own];
+        if (await LeadToAsync([.. own, .. hosts.Select(AddressesOf)], address).ConfigureAwait(false))
             return true;
 
         // This node may have been down while the caller joined.

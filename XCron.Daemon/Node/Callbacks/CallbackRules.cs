@@ -30,7 +30,7 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
         IPNetwork.Parse("64:ff9b::/96"), IPNetwork.Parse("::ffff:0:0:0/96"), IPNetwork.Parse("::/96"),
     ];
 
-    /// <summary>It is link-local, but no metadata service: Podman 5.3 and later give it to a container's host.</summary>
+    /// <summary>Link-local, but no metadata service: since 5.3, Podman gives it to a container's host.</summary>
     private static readonly IPAddress PodmanHost = IPAddress.Parse("169.254.1.2");
 
     public bool Allows(IPAddress address)

@@ -102,7 +102,8 @@ internal sealed class ListChangesOperation(StateAccess state)
 
         // If the create of a periodic task is missing, although no filter or page has cut it off, the journal may have
         // dropped it.
-        var isWholeResult = !hasMore && request is { By: null, Words: [], BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
+        var isWholeResult = !hasMore
+            && request is { By: null, Words: [], BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
         var lacksCreate = isWholeResult && !hasCreate && IsPeriodic(task);
 
         // The result is complete if the journal has dropped nothing since fromMs. A query by id can ignore the gaps up

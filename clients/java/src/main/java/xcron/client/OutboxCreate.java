@@ -4,8 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** The create that a row of the outbox stands for. */
 final class OutboxCreate {
@@ -16,8 +14,6 @@ final class OutboxCreate {
 
     /** For so long after its create, the server takes the delay of a finished task for a repeat. */
     private static final long REPEAT_WITHIN_MILLIS = 600_000;
-
-    private static final Pattern DELAY = Pattern.compile("\\+(\\d{1,12})s");
 
     final OutboxRow row;
     final boolean isPeriodic;
@@ -42,11 +38,12 @@ final class OutboxCreate {
         }
 
         // With a fixed time, a row that is sent twice finds its own task.
-        Matcher seconds = DELAY.matcher(fields.path("format").asText());
-        delay = !isPeriodic && seconds.matches() ? seconds.group() : null;
-        delaySeconds = delay == null ? 0 : Long.parseLong(seconds.group(1));
+        String format = fields.path("format").asText();
+        Optional<Long> seconds = isPeriodic ? Optional.empty() : OutboxRow.delayOf(format);
+        delay = seconds.isPresent() ? format : null;
+        delaySeconds = seconds.orElse(0L);
         if (delay != null) {
-            fields.put("format", Long.toString((row.createdMillis + 999) / 1000 + delaySeconds));
+            fields.put("format", Long.toString(row.dueMillisOf(delay).get() / 1000));
         }
     }
 

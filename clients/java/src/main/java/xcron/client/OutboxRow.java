@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.Optional;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** A row of the outbox. docs/internals/outbox.md has its states. Immutable. */
@@ -18,6 +19,7 @@ final class OutboxRow {
     static final String APPLICATION = "application";
 
     private static final Pattern TIME = Pattern.compile("\\d{1,12}(\\.\\d+)?");
+    private static final Pattern DELAY = Pattern.compile("\\+(\\d{1,12})s");
 
     final long id;
     final String name;
@@ -62,6 +64,18 @@ final class OutboxRow {
             : Optional.empty();
     }
 
+    /** The seconds of a delay such as "+20s", or nothing for another text. */
+    static Optional<Long> delayOf(String format) {
+        Matcher seconds = DELAY.matcher(format);
+        return seconds.matches() ? Optional.of(Long.parseLong(seconds.group(1))) : Optional.empty();
+    }
+
+    /** The due time of a one-time task of this row. A delay counts from the second after the insert. */
+    Optional<Long> dueMillisOf(String format) {
+        Optional<Long> delay = delayOf(format);
+        return delay.isPresent() ? Optional.of(((createdMillis + 999) / 1000 + delay.get()) * 1000) : timeOf(format);
+    }
+
     boolean isGivenUp() {
         return error != null && error.startsWith(GIVEN_UP);
     }
@@ -88,7 +102,7 @@ final class OutboxRow {
 
         // A callback with the row's own time can come from the row, which is removed only after it was sent.
         boolean isMoved = error == null && replacesBefore(scheduledMillis)
-            && timeOf(fieldOf(task, "format")).filter(due -> due != scheduledMillis).isPresent();
+            && dueMillisOf(fieldOf(task, "format")).filter(due -> due != scheduledMillis).isPresent();
         return isMoved ? Optional.of("the outbox has a new time for this task") : Optional.empty();
     }
 

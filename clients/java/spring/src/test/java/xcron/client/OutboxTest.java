@@ -161,8 +161,8 @@ public class OutboxTest {
     public void aLateCreateIsNotSentIfItsTaskWasDeletedOrWasMovedInTime() throws Exception {
         XCronOutbox outbox = outboxOf(nodes.options());
         Instant due = Instant.now().minus(HOUR);
-        schedule(outbox, XCronTask.at("moved", due, "/a"), task("moved").replace(true),
-            XCronTask.at("paid", due, "/a"));
+        schedule(outbox, XCronTask.at("moved", due, "/a"),
+            XCronTask.after("moved", HOUR.multipliedBy(3), "/a").replace(true), XCronTask.at("paid", due, "/a"));
         delete(outbox, "paid");
         db.update("UPDATE xcron_outbox SET created = created - 7200000");
 
