@@ -54,6 +54,20 @@ internal sealed class UpcomingCallTests : IDisposable
     }
 
     [Test]
+    public async Task An_overdue_order_in_a_paused_queue_is_listed_and_says_why_it_waits()
+    {
+        await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
+        await _world.CreateAsync("order/1", "+2s", """ "queue": "bank" """);
+        await _world.PassAsync(10);
+
+        var row = (await _world.GetAsync(Day)).GetProperty("families").EnumerateArray().Single();
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(row.GetProperty("queue_paused").GetBoolean());
+        Assert.That((await _world.GetAsync("queryTask?name=order/1")).GetProperty("queue_paused").GetBoolean());
+    }
+
+    [Test]
     public async Task The_steps_have_the_runs_that_listRuns_lists(
         [Values("*/7 9-17 * * *", "@every 11m", "0 15,16 * * *")] string format,
         [Values("", """, "max_runs": 30""", """, "end_at": "+7h10m" """)] string limit,

@@ -195,6 +195,9 @@ internal sealed record TaskResponse
     [Description("When xcron resumes it.")]
     public Moment? PausedUntil { get; init; }
 
+    [Description("True while its queue is paused, so that no run is sent.")]
+    public bool QueuePaused { get; init; }
+
     [Description("The backfill of which it is a step, or else the last one that began at this task.")]
     public BackfillProgress? Backfill { get; init; }
 

@@ -218,7 +218,8 @@ function drawJobs(runs) {
  * @param {boolean} isCounting
  */
 function drawNext(next, families, isCounting) {
-  const coming = (next.data?.tasks ?? []).filter(task => task.next_run_time && !isHeld(task)).slice(0, Rows);
+  const coming = (next.data?.tasks ?? [])
+    .filter(task => task.next_run_time && !task.queue_paused && !isHeld(task)).slice(0, Rows);
   const tasks = holdStill('next', coming, task => task.task_id, 'columns');
   return h('section', { id: 'next', class: !next.isAnswered && 'awaited' },
     h('h2', {}, text.now.next),

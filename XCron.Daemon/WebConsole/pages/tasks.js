@@ -266,7 +266,9 @@ export function open() {
     h('td', { class: 'schedule wide-only quiet' }, drawSchedule(task)),
     h('td', { class: 'wide-only' }, drawHistory([...task.next_attempt_time ? ['retrying'] : [], ...task.recent ?? []])),
     h('td', {}, task.next_run_time && task.state === 'scheduled'
-      ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
+      ? [time(task.next_run_time), ' ', task.queue_paused
+        ? h('small', { class: 'warning' }, words.queuePaused)
+        : h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
       : drawProgress(task.current_run) || drawState(task)));
 
   const drawSelection = () => h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },

@@ -48,8 +48,16 @@ export async function askAndRun(tasks) {
   const answers = await Promise.all(starts.map(async ({ task, call, request }) => await attempt(call, request)
     && (!isResumed(task, call) || attempt('resumeTask', { task_id: task.task_id }))));
   const started = starts.filter((_, index) => answers[index]).map(start => start.task);
-  if (started.length > 0) say(text.done.started(named(started)));
+  if (started.length > 0) sayStarted(started);
   return started.length > 0;
+}
+
+/** @param {Known[]} tasks */
+function sayStarted(tasks) {
+  const held = tasks.filter(task => task.queue_paused);
+  const sent = tasks.filter(task => !task.queue_paused);
+  const lines = [sent.length > 0 && text.done.started(named(sent)), held.length > 0 && words.waits(named(held))];
+  say(lines.filter(Boolean).join(' · '), { kind: held.length > 0 ? 'warning' : '' });
 }
 
 /** A paused order cannot run before it is resumed. @param {Known} task @param {string} call */
@@ -73,6 +81,8 @@ function questionOf(starts, refusals = []) {
   const moved = starts.length - added;
   const paused = starts.filter(({ task, call }) => isResumed(task, call))
     .map(({ task }) => words.resumes(nameOf(task)));
+  const held = starts.filter(({ task, plan }) => task.queue_paused && !plan)
+    .map(({ task }) => words.waits(nameOf(task)));
   const warnings = starts.flatMap(({ task, plan }) =>
     (plan?.warnings ?? []).map(warning => starts.length > 1 ? nameOf(task) + text.colon + warning : warning));
   return {
@@ -83,7 +93,7 @@ function questionOf(starts, refusals = []) {
       ...starts.length === 1 ? starts[0].plan?.preview?.effects ?? [] : [words.ownLimits],
     ].filter(Boolean).join(' '),
     lines: starts.length > 1 ? firstOf(starts.map(start => nameOf(start.task))) : [],
-    warning: firstOf([...refusals, ...paused, ...warnings]).join(' '),
+    warning: firstOf([...refusals, ...paused, ...held, ...warnings]).join(' '),
     action: text.action.run,
   };
 }
@@ -126,7 +136,7 @@ async function askWithBody(plain, withBody) {
     const own = ownBodyOf(form.values, stored);
     try {
       await post('runTask', { ...(own ? withBody : plain).request, ...own });
-      say(text.done.started(nameOf(plain.task)));
+      sayStarted([plain.task]);
       return true;
     } catch (failure) {
       if (own && failure instanceof ApiError && !MayHaveStarted.includes(failure.reason)) {

@@ -60,7 +60,7 @@ function drawLastRun(task, run) {
 const drawNextRun = task => task.next_run_time && drawFact(
   isHeld(task) ? text.task.due : text.tasks.nextRun,
   time(task.next_run_time, dateAndClock),
-  !isHeld(task) && ahead(task.next_run_time));
+  !isHeld(task) && !task.queue_paused && ahead(task.next_run_time));
 
 /**
  * The one or two that fit the state of the task stand in front.

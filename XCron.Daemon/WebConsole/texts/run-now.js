@@ -10,6 +10,7 @@ const english = {
     ? 'The one-time task runs now, and not again at its time.'
     : `The ${count} one-time tasks run now, and not again at their times.`,
   resumes: (what = '') => `${what} is paused. This also resumes it.`,
+  waits: (what = '') => `The queue of ${what} is paused. Nothing is sent until you resume it.`,
   ownLimits: 'A run that fails is retried only up to the limit of its task, also if the task is in order.',
   sends: 'What is sent',
   bodies: { body: 'JSON', text: 'Text' },
@@ -25,6 +26,7 @@ const chinese = {
   now: (count, time) => `将以当前时间 ${time} 新开始 ${count} 次执行。`,
   early: count => `${count} 个一次性任务将立即执行，到原定时间不再执行。`,
   resumes: what => `${what} 已暂停，此操作会同时恢复它。`,
+  waits: what => `${what} 的队列已暂停，恢复队列之前不会发送。`,
   ownLimits: '失败的执行只重试到所属任务的上限，按顺序执行的任务也是如此。',
   sends: '发送的内容',
   bodies: { body: 'JSON', text: '文本' },

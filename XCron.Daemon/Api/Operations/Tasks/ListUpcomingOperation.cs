@@ -60,7 +60,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         var periodic = new PeriodicRows(state, request, sinceMs);
         var pausedQueues = state.Tasks.Queues.All.Where(static queue => queue.Limits.IsPaused)
             .Select(static queue => Encoding.UTF8.GetBytes(queue.Name)).ToArray();
-        var families = new FamilyRows(request, sinceMs, pausedQueues);
+        var families = new FamilyRows(request, sinceMs, beginsNow: request.Steps.FromMs <= state.NowMs, pausedQueues);
 
         new TaskCensus(state.Tasks, state.Time, request.Filter, request.Steps.FromMs, request.Steps.StepMs)
         {
@@ -208,7 +208,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
     /// Collects the one-time tasks by family. The family with the most runs comes first. Its tasks that are paused
     /// without an end, and those in a paused queue, have rows of their own.
     /// </summary>
-    private sealed class FamilyRows(Query query, long sinceMs, byte[][] pausedQueues)
+    private sealed class FamilyRows(Query query, long sinceMs, bool beginsNow, byte[][] pausedQueues)
     {
         /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
         private const int MaxCounted = 10_000;
@@ -232,6 +232,10 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                 : IsPaused(task.Definition.Queue) ? Hold.Queue
                 : Hold.None;
             var dueMs = paused is null || hold == Hold.Pause ? task.NextDueMs : AfterPause(paused);
+
+            // An overdue task that waits for a resume is the first to go, so a span that begins now shows it.
+            if (hold != Hold.None && dueMs != 0 && dueMs < sinceMs && beginsNow)
+                dueMs = sinceMs;
             if (dueMs < sinceMs || dueMs >= query.Steps.ToMs
                 || _families[(int)hold].Find(task.Definition) is not { } family)
                 return;
