@@ -41,8 +41,8 @@ switch (args)
         return await OutboxProfile.RunAsync(options);
     case ["checkouts", .. var options]:
         return await CheckoutProfile.RunAsync(options);
-    case ["counts"]:
-        return await CountsProfile.RunAsync();
+    case ["counts", .. var options and ([] or ["--record"])]:
+        return await CountsProfile.RunAsync(records: options is [_]);
     case ["layers", .. var options]:
         return await LayersProfile.RunAsync(options);
     case ["bystanders", .. var options]:

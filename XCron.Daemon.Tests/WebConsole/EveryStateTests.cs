@@ -58,7 +58,7 @@ internal sealed partial class EveryStateTests
         await _daemons[1].KillAsync();
         await _daemons[2].KillAsync();
 
-        await WalkAsync(tab, "no contact with a majority", isGrey: static path => path != "/cluster");
+        await WalkAsync(tab, "no contact with a majority", isGrey: static path => path is not ("/cluster" or "/alerts"));
 
         // The last page is the form of a task, which the node could not read.
         _daemons[1].Start();
@@ -179,6 +179,7 @@ internal sealed partial class EveryStateTests
         if (await button.CountAsync() == 0)
             return;
 
+        await button.First.EvaluateAsync("button => button.closest('details')?.setAttribute('open', '')");
         await button.First.DispatchEventAsync("click");
         await tab.Page.Locator("dialog, .notice, main .error, main form").First
             .WaitForAsync(new() { State = WaitForSelectorState.Attached });

@@ -59,7 +59,7 @@ internal sealed partial class FamilyStoryTests() : StoryFixture(HttpStatusCode.I
 
         await Tab.GoToAsync("/changes?name=pay/nightly");
         await Expect(Find("#journal li > span")).ToHaveTextAsync(["deleted", "created"]);
-        await Tab.FillAsync("The beginning of a name", "bank");
+        await Tab.FillAsync("Search by name, note or author", "bank");
         await Expect(Find("#journal")).ToContainTextAsync("the bank asked");
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
     }

@@ -119,9 +119,10 @@ function drawFrame(page) {
   showInZone(page.zone?.());
   const whyOld = whyOldOf(page);
 
-  // Without a majority, the node still knows which members it reaches, and has its manual.
+  // Without a majority, the node still knows its problems and which members it reaches, and has its manual.
+  const isAlone = connection.cutOff === 'no_majority' && !connection.isGone && !connection.isLockedOut;
   const knowsPage = currentLink() === 'manual'
-    || currentLink() === 'cluster' && connection.cutOff === 'no_majority' && !connection.isGone && !page.old;
+    || isAlone && (currentLink() === 'alerts' || currentLink() === 'cluster' && !page.old);
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
     drawNavigation(page),

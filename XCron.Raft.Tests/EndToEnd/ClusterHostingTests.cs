@@ -39,7 +39,8 @@ internal sealed class ClusterHostingTests : HostingFixture
     public async Task A_node_joins_moves_and_is_repaired_and_its_copy_does_not_run(CancellationToken cancellation)
     {
         var founder = await StartAsync(0, static options => options with { Peers = [] });
-        await NodeOf(founder).ProposeAsync(new byte[] { 5 });
+        await UntilAsync(founder, null, cancellation);
+        Assert.That(await NodeOf(founder).ProposeAsync(new byte[] { 5 }), Is.InstanceOf<ProposeOutcome.Applied>());
         await StartAsync(1, Joining);
         var third = await StartAsync(2, Joining);
         await UntilVoterAsync(Addresses[1]);

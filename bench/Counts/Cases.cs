@@ -27,6 +27,7 @@ internal static class Cases
         ("a create in a batch", 20_000, static (node, tasks) => Batches(node, tasks, Later)),
         ("a create in a batch, with cron", 20_000, static (node, tasks) => Batches(node, tasks, Cron)),
         ("a run, from due to recorded", 10_000, Runs),
+        ("an order that fails once", 2000, Orders),
         ("a task in a snapshot, at a start", 50_000, Restore),
     ];
 
@@ -72,6 +73,28 @@ internal static class Cases
         return () =>
         {
             node.RunUntil(() => node.State.Counters.RunsOk == expected);
+            node.WriteHistory();
+        };
+    }
+
+    /// <summary>The usual task: it has a name and the default retry.for. From create to success.</summary>
+    private static Action Orders(OneThreadNode node, int tasks)
+    {
+        var first = node.State.Counters.RunsOk;
+        var due = node.Now.ToUnixTimeSeconds() + 1;
+        byte[][] bodies =
+        [
+            .. Enumerable.Range(0, tasks).Select(order => Encoding.UTF8.GetBytes($$$"""
+                {"name":"order/{{{first + order}}}/cancel","format":"{{{due}}}",
+                 "callback":{"url":"http://shop.test{{{OneThreadNode.FailsOnce}}}","body":{"order":1234567} } }
+                """)),
+        ];
+        return () =>
+        {
+            foreach (var body in bodies)
+                Require(node.Call("/xcron/createTask", body) == StatusCodes.Status200OK, "A create was refused.");
+            node.Advance(TimeSpan.FromSeconds(1));
+            node.RunUntil(() => node.State.Counters.RunsOk == first + tasks);
             node.WriteHistory();
         };
     }

@@ -14,6 +14,9 @@ namespace bench.Counts;
 /// </summary>
 internal sealed class OneThreadNode : SynchronizationContext, IDisposable
 {
+    /// <summary>At this path, the first attempt of each run fails.</summary>
+    public const string FailsOnce = "/fails-once";
+
     private static readonly DateTimeOffset Start = new(2027, 1, 4, 12, 0, 0, TimeSpan.Zero);
 
     private readonly Queue<(SendOrPostCallback Work, object? State)> _posted = new();
@@ -114,7 +117,9 @@ internal sealed class OneThreadNode : SynchronizationContext, IDisposable
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
             await Task.Yield();
-            return new HttpResponseMessage(HttpStatusCode.OK);
+            var fails = request.RequestUri!.AbsolutePath == FailsOnce
+                && request.Headers.NonValidated["X-Xcron-Attempt"].ToString() == "1";
+            return new HttpResponseMessage(fails ? HttpStatusCode.InternalServerError : HttpStatusCode.OK);
         }
     }
 }

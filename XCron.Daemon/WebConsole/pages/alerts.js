@@ -55,7 +55,8 @@ export function open() {
           addresses?.length === 0 ? h('p', { class: 'error' }, words.nobody) : h('p', { class: 'quiet' }, words.what))),
         h('section', { key: 'open', class: 'open-problems' }, h('h2', {}, words.goesOn), drawOpen(status)),
         alerts.error && h('p', { class: 'error', role: 'alert' }, alerts.error),
-        messages.length > 0 && drawSection(words.messages, h('ul', { class: 'lines' }, messages.map(drawMessage))),
+        messages.length > 0 && drawSection(words.messages,
+          h('ul', { class: connection.cutOff ? 'lines old' : 'lines' }, messages.map(drawMessage))),
         addresses && drawSection(words.addresses,
           addresses.length === 0 && drawCode(words.setUp, Example),
           h('ul', { class: 'lines' }, addresses.map((address, place) =>
