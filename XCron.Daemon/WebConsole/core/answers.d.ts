@@ -80,10 +80,11 @@ interface Task {
   max_runs?: number; calendar?: string; day_off?: string; working_days?: number[]; done_within?: number;
   only_latest?: boolean; in_order?: boolean; needs?: string[]; alert?: boolean; queue?: string; retry: TaskRetry;
   async?: TaskAsync; keep_runs?: number; tags?: Record<string, string>; paused?: boolean; paused_by?: string;
-  pause_time?: string; pause_user?: string; pause_note?: string; paused_until?: string; backfill?: Backfill;
-  last_run: TaskLastRun | null; open_failure?: TaskLastRun; next_repair?: TaskTime; waits_for?: TaskTime;
-  watched?: boolean; outstanding?: number; dismissed_until?: string; current_run?: TaskLastRun; predecessor?: string;
-  predecessor_missing?: boolean; followers?: string[]; recent: string[]; slowdown?: TaskSlowdown; owner: string | null;
+  pause_time?: string; pause_user?: string; pause_note?: string; paused_until?: string; queue_paused?: boolean;
+  backfill?: Backfill; last_run: TaskLastRun | null; open_failure?: TaskLastRun; next_repair?: TaskTime;
+  waits_for?: TaskTime; watched?: boolean; outstanding?: number; dismissed_until?: string; current_run?: TaskLastRun;
+  predecessor?: string; predecessor_missing?: boolean; followers?: string[]; recent: string[]; slowdown?: TaskSlowdown;
+  owner: string | null;
 }
 
 interface UpcomingRowSteps {
