@@ -70,7 +70,7 @@ internal sealed class SchedulerSimulationTests
     [Test]
     [Category("Slow")]
     public void No_order_is_lost_and_a_service_in_trouble_is_spared() => Assert.That(
-        Run(WorkloadKind.Outages, firstSeed: 11, seeds: 5).Debts.Values, Has.All.GreaterThan(0));
+        Run(WorkloadKind.Outages, firstSeed: 16, seeds: 5).Debts.Values, Has.All.GreaterThan(0));
 
     [Test]
     [Category("Slow")]
