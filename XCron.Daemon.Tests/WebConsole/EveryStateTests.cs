@@ -58,7 +58,8 @@ internal sealed partial class EveryStateTests
         await _daemons[1].KillAsync();
         await _daemons[2].KillAsync();
 
-        await WalkAsync(tab, "no contact with a majority", isGrey: static path => path is not ("/cluster" or "/alerts"));
+        await WalkAsync(
+            tab, "no contact with a majority", isGrey: static path => path is not ("/cluster" or "/alerts"));
 
         // The last page is the form of a task, which the node could not read.
         _daemons[1].Start();
