@@ -8,7 +8,7 @@ export DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 MSBUILDDISABLENODEREUSE=1 MSBUILDTERM
 export FailOnAdvisories=true
 # The compilers are faster without profiling.
 export DOTNET_TieredPGO=0
-# Each test server compiles its code at its start, and this protection makes that slower.
+# Test servers compile their code when they start. They do that faster without the W^X protection of memory.
 export DOTNET_EnableWriteXorExecute=0
 # Debian puts nginx and haproxy there, and leaves it out of the path of an ordinary user.
 PATH="$PATH:/usr/sbin"

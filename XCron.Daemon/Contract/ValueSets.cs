@@ -18,7 +18,7 @@ internal enum ValueSet
     JournalAction,
     DayMeaning,
 
-    // Later versions add words to these, so they are no enums in the document.
+    // Later versions add words to these, so the document does not make them enums.
     ProblemKind,
     ErrorReason,
 }

@@ -127,7 +127,7 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
     }
 
     /// <summary>
-    /// Whether the line has the words of one that follows the clock, but runs differently in this zone. For example,
+    /// Whether the line reads like one that follows the clock, but runs differently in this zone. For example,
     /// "0,30 0-23 * * *" reads like "*/30 * * * *", but does not run again in a repeated hour.
     /// </summary>
     private bool CouldBeMistaken(CrontabFields line)

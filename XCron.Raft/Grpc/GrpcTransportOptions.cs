@@ -86,7 +86,7 @@ public sealed class GrpcTransportOptions
     /// <summary>Finds the addresses of this machine. Default: those of its network cards.</summary>
     internal Func<IPAddress[]?> FindOwnAddresses { get; init; } = KnownMachines.OwnAddresses;
 
-    /// <summary>Default: whether a variable says so. The images of .NET set the first, and Podman the second.</summary>
+    /// <summary>Default: whether this process runs in an image of .NET, or under Podman.</summary>
     internal bool IsInContainer { get; init; } =
         Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true"
         || Environment.GetEnvironmentVariable("container") == "podman";

@@ -77,7 +77,7 @@ internal static class Cases
         };
     }
 
-    /// <summary>The usual task: it has a name and the default retry.for. From create to success.</summary>
+    /// <summary>Creates named tasks with the default retry.for. Each fails once, and then succeeds.</summary>
     private static Action Orders(OneThreadNode node, int tasks)
     {
         var first = node.State.Counters.RunsOk;

@@ -45,8 +45,8 @@ internal static class Forwarding
     }
 
     /// <summary>
-    /// A plain proxy_pass adds no header, but asks to close a connection that HTTP/1.0 closes anyway. Clients such as
-    /// ab do not.
+    /// A plain proxy_pass of nginx adds no forwarding header. But it sends "Connection: close" with HTTP/1.0, which
+    /// clients such as ab do not.
     /// </summary>
     private static bool IsOfBareNginx(HttpRequest request) => HttpProtocol.IsHttp10(request.Protocol)
         && string.Equals(request.Headers.Connection, "close", StringComparison.OrdinalIgnoreCase);

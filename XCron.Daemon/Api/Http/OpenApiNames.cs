@@ -15,7 +15,7 @@ internal sealed class OpenApiNames(JsonObject schemas)
 
     private const string Description = "description";
 
-    // By the JSON of a shape.
+    // The name of each shape. The key is its JSON.
     private readonly Dictionary<string, string> _names = [];
     private readonly JsonObject _errors = [];
 
@@ -39,6 +39,9 @@ internal sealed class OpenApiNames(JsonObject schemas)
     /// <summary>"max_attempts" and "maxAttempts" become "MaxAttempts".</summary>
     private static string Capitalized(string name) =>
         string.Concat(name.Split('_').Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
+
+    private static JsonArray OrNull(string reference) =>
+        new(new JsonObject { ["$ref"] = reference }, new JsonObject { ["type"] = "null" });
 
     private void NameSchemasOf(JsonNode operation)
     {
@@ -98,7 +101,7 @@ internal sealed class OpenApiNames(JsonObject schemas)
             Name(value!, name + Capitalized(field));
     }
 
-    /// <summary>What belongs to the field stays in its place: its description, and whether it can be null.</summary>
+    /// <summary>Replaces a shape with a reference. The field keeps its description, and can still be null.</summary>
     /// <exception cref="ArgumentException">Two shapes would have this name.</exception>
     private void Move(JsonNode schema, string name, bool isShared = true)
     {
@@ -114,9 +117,8 @@ internal sealed class OpenApiNames(JsonObject schemas)
         var reference = $"#/components/schemas/{(isShared ? _names[key] : name)}";
         var place = schema.AsObject();
         place.Clear();
-        JsonNode[] forms = [new JsonObject { ["$ref"] = reference }, new JsonObject { ["type"] = "null" }];
         if (isNullable)
-            place["oneOf"] = new JsonArray(forms);
+            place["oneOf"] = OrNull(reference);
         else
             place["$ref"] = reference;
         if (description is not null)

@@ -29,7 +29,7 @@ internal sealed class FieldTable
     /// <summary>The name of the component in the OpenAPI document. Null if the table is written inline.</summary>
     public string? Schema { get; init; }
 
-    /// <summary>The record from which the fields of a response come. It names a component without a Schema.</summary>
+    /// <summary>The name of the record of a response. The component gets it if Schema is null.</summary>
     public string? Record { get; init; }
 
     public static FieldTable Empty { get; } = new("", []);

@@ -39,7 +39,7 @@ internal sealed partial record DayGroup(string[] Kinds, string Text, DayMeaning?
                 .Select(static same => same.First() with { Rows = [.. same.SelectMany(static one => one.Rows)] }),
         ];
 
-        // Of the other columns, codes and links are left out. But a phrase may say that the day is only half off.
+        // Hidden columns mostly have codes and links. Show their phrases, which may say that only half a day is off.
         string TextOf(DayRow row) => string.Join(
             ", ", from one in words where one.IsShown ? row[one] != "" : Phrase().IsMatch(row[one]) select row[one]);
 

@@ -46,7 +46,7 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
                 // Several spaces in a row are one separator. Spreadsheets can add thousands of empty columns.
                 var cell = WrittenDates.Plain(row[column].ToString()).Replace('\n', ' ').Trim();
 
-                // A word processor has made these quotes curly, so the reader has left them.
+                // The CSV reader does not remove curly quotes, which word processors write.
                 if (cell is ['"', .. var quoted, '"'] && !quoted.Contains('"'))
                     cell = quoted;
                 if (cell != "" || (separator != ' ' && cells.Count < DayColumn.MaxCount))
@@ -63,7 +63,7 @@ internal sealed partial record TableRow(int Line, string[] Cells, string? Error)
         return rows;
     }
 
-    /// <summary>A line without a separator of ASCII may have been typed with those of an input method.</summary>
+    /// <summary>If a line has no ASCII separator, its Chinese commas or semicolons separate the cells.</summary>
     private static string Splittable(string line) =>
         line.AsSpan().ContainsAny(Separators) ? line : WrittenDates.Plain(line);
 

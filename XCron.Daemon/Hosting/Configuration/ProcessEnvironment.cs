@@ -31,7 +31,7 @@ internal sealed record ProcessEnvironment
     /// <summary>Returns the addresses of a host name, or none.</summary>
     public Func<string, IReadOnlyList<IPAddress>> LookUp { get; init; } = static _ => [];
 
-    /// <summary>The images of .NET set the first variable, and Podman the second.</summary>
+    /// <summary>Whether this process runs in an image of .NET, or under Podman.</summary>
     public bool IsInContainer => Environment.GetValueOrDefault("DOTNET_RUNNING_IN_CONTAINER") == "true"
         || Environment.GetValueOrDefault("container") == "podman";
 
@@ -86,7 +86,7 @@ internal sealed record ProcessEnvironment
         }
     }
 
-    /// <summary>A DNS server that does not respond must not hold up the start, so this waits for a second.</summary>
+    /// <summary>Gives up after a second, so that a silent DNS server does not hold up the start.</summary>
     private static IPAddress[] AddressesOf(string host)
     {
         IPAddress[] found = [];

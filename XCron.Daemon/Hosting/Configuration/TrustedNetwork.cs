@@ -6,7 +6,7 @@ namespace XCron.Daemon.Hosting.Configuration;
 /// <param name="Network">Null for the word "gateway".</param>
 internal readonly record struct TrustedNetwork(IPNetwork? Network)
 {
-    /// <summary>The addresses from which calls of a container's host to a published port come.</summary>
+    /// <summary>When a host calls a published port, its container sees one of these addresses.</summary>
     public const string Gateway = "gateway";
 
     public IEnumerable<IPNetwork> Resolve(ProcessEnvironment machine) => Network is { } network

@@ -5,8 +5,8 @@ namespace XCron.Daemon.Node.Callbacks;
 /// <summary>
 /// Decides which addresses callbacks can reach. If several networks contain an address, the smallest one decides, and a
 /// denied network wins over an allowed one of the same size. If any network is allowed, all other addresses are denied.
-/// Link-local addresses, which give access to cloud credentials, and tunnels to IPv4 are always denied unless a rule
-/// allows them.
+/// Link-local addresses, which give access to cloud credentials, and tunnels to IPv4 are denied unless a rule allows
+/// them. The host of a Podman container is the only exception.
 /// </summary>
 internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyList<IPNetwork> denied)
 {
@@ -30,7 +30,7 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
         IPNetwork.Parse("64:ff9b::/96"), IPNetwork.Parse("::ffff:0:0:0/96"), IPNetwork.Parse("::/96"),
     ];
 
-    /// <summary>Link-local, but no metadata service: since 5.3, Podman gives it to a container's host.</summary>
+    /// <summary>Since version 5.3, Podman gives this link-local address to the host of a container.</summary>
     private static readonly IPAddress PodmanHost = IPAddress.Parse("169.254.1.2");
 
     public bool Allows(IPAddress address)

@@ -233,7 +233,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                 : Hold.None;
             var dueMs = paused is null || hold == Hold.Pause ? task.NextDueMs : AfterPause(paused);
 
-            // An overdue task that waits for a resume is the first to go, so a span that begins now shows it.
+            // A resume sends the overdue tasks first. So show them at the start, if the span begins now.
             if (hold != Hold.None && dueMs != 0 && dueMs < sinceMs && beginsNow)
                 dueMs = sinceMs;
             if (dueMs < sinceMs || dueMs >= query.Steps.ToMs

@@ -122,7 +122,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         return outcome is ProposeOutcome.Applied { Result.Code: not ResultCode.Changed };
     }
 
-    /// <summary>For a one-time task: when its local time is by today's rules. Null if that is its due time.</summary>
+    /// <summary>The due time of a one-time task by today's rules of its zone. Null if it has not changed.</summary>
     private static long? MovedTimeOf(EncodedDefinition definition, long dueMs)
     {
         var written = TimeParser.Parse(definition.Utf8Format, nowMs: 0);
