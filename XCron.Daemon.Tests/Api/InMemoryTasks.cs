@@ -82,6 +82,14 @@ internal sealed class InMemoryTasks : ITaskReader
     public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
         _tasks.TryFindNamed(shard, after, filter, names, ids);
 
+    public byte[]? FindName(NameRange names, int skipped) => _tasks.FindName(names, skipped);
+
+    public bool TryOfferEntries(ShardId shard, in ScanFilter filter, Predicate<IndexEntry> take, List<TaskId> others)
+    {
+        _tasks.OfferEntries(shard, filter, take, others);
+        return true;
+    }
+
     public bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found)
     {
         _tasks.GroupAlike(shard, filter, found);

@@ -65,11 +65,18 @@ internal sealed class IndexedSearchTests
     public void A_census_reads_few_tasks_and_counts_what_reading_all_would()
     {
         var (read, counted) = (0, 0);
-        for (var round = 0; round < 20; round++)
+        for (var round = 0; round < 40; round++)
         {
             Change(_random.Next(1000));
             var time = new ManualClock(_random.Next(200_000));
-            var filter = new TaskFilter { State = Pick([null, null, "scheduled", "paused", "waiting"]), Time = time };
+            var filter = new TaskFilter
+            {
+                State = Pick([null, null, "scheduled", "paused", "waiting"]),
+                NamePrefix = Sometimes(Pick(Beginnings)),
+                Match = Sometimes(Pick(["a/*", "order/*", "order/1*", "order/*1", "http://x/*", "*/b/*", "*"])),
+                InFamily = _random.Next(8) == 0 ? Pick(["order/*"u8.ToArray(), "*"u8.ToArray()]) : null,
+                Time = time,
+            };
             var (fromMs, stepMs) = (_random.Next(1_000_000), Pick([10_000, 400_500, 5_000_000]));
             var (expected, found) = (new SortedList<string, (int, long)>(), new SortedList<string, (int, long)>());
             foreach (var task in _model.Values.Where(filter.Matches))
@@ -97,7 +104,51 @@ internal sealed class IndexedSearchTests
             }
         }
 
-        Assert.That(read, Is.LessThan(counted * 0.9), "a shard here has only some 50 tasks");
+        Assert.That(read, Is.LessThan(counted / 2));
+    }
+
+    [Test]
+    public void The_pages_of_due_runs_have_each_one_time_task_once_and_in_order()
+    {
+        using var coming = new ComingRuns(_tasks, new ManualClock(0));
+        for (var round = 0; round < 10; round++)
+        {
+            Change(_random.Next(300));
+            var sinceMs = Pick([0, 300_000, 300_001]);
+            var expected = _model.Values
+                .Where(task => task is { Definition.Type: TaskType.OneShot, Phase: TaskPhase.Scheduled }
+                    && task.NextDueMs >= sinceMs)
+                .Select(static task => RunCursor.OfDue(task.NextDueMs, task.Id)).Order().ToArray();
+
+            List<RunCursor> listed = [];
+            var query = new DueQuery
+            {
+                SinceMs = sinceMs, UntilMs = long.MaxValue, Tasks = new() { Type = TaskType.OneShot }, MaxRuns = 1500,
+            };
+            while (coming.Find(query) is [.., var last] page && listed.Count <= expected.Length)
+            {
+                listed.AddRange(page.Select(static run => run.Cursor));
+                query = query with { After = last.Cursor };
+            }
+
+            Assert.That(listed.SequenceEqual(expected), $"round {round}: {listed.Count} of {expected.Length}");
+        }
+    }
+
+    [Test]
+    public void A_late_page_among_equal_times_reads_few_tasks()
+    {
+        foreach (var task in _model.Values)
+            _tasks.Put(task with { Phase = TaskPhase.Scheduled, NextDueMs = 5001, NextDelayMs = 0 });
+        var read = 0;
+        var window = new RunWindow();
+        window.BeginAfter(5001, new TaskId(_model.Keys.OrderDescending().ElementAt(100)));
+
+        using var scan = new TaskScan(_tasks) { Filter = new() { Window = window } };
+        while (scan.MoveNext())
+            read++;
+
+        Assert.That(read, Is.EqualTo(100));
     }
 
     private List<TaskId> List(ITaskReader tasks, TaskFilter filter, TaskOrder order, int expected)

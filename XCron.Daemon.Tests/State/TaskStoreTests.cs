@@ -272,7 +272,7 @@ internal sealed class TaskStoreTests
 
         var dueSoon = expected.Where(static record => record.QueuedDueMs != 0 || record.NextDueMs is > 0 and < 2000);
         Assert.That(ReadInPieces(store, new()).SequenceEqual(expected), because);
-        Assert.That(ReadInPieces(store, new() { DueByMs = 1000 }).SequenceEqual(dueSoon), because);
+        Assert.That(ReadInPieces(store, new() { DueByMs = 1999 }).SequenceEqual(dueSoon), because);
         var periodic = expected.Where(static record => record.Definition.Type == TaskType.Periodic);
         Assert.That(ReadInPieces(store, new() { Traits = TaskTraits.Periodic }).SequenceEqual(periodic), because);
         var live = expected.Sum(static record => (long)TaskFrame.ToBytes(record).Length);

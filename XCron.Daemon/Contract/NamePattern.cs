@@ -13,19 +13,32 @@ internal static class NamePattern
 
     /// <param name="pattern">In UTF-8.</param>
     /// <param name="text">A name or a URL.</param>
-    public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
-    {
-        if (!pattern.ContainsAny("?#"u8) && text.IndexOfAny("?#"u8) is >= 0 and var query)
-            text = text[..query];
+    public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text) =>
+        MatchesFamily(pattern, text) == true;
 
-        var parts = text.Split((byte)'/');
+    /// <summary>
+    /// True if all tasks of a <see cref="Family"/> match, false if none does, and null if it depends on their ids. A
+    /// star of the family can be matched only by a star of the pattern, which would match any id too.
+    /// </summary>
+    public static bool? MatchesFamily(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> family)
+    {
+        if (!pattern.ContainsAny("?#"u8) && family.IndexOfAny("?#"u8) is >= 0 and var query)
+            family = family[..query];
+
+        bool? matches = true;
+        var parts = family.Split((byte)'/');
         foreach (var wanted in pattern.Split((byte)'/'))
         {
-            if (!parts.MoveNext() || !MatchesPart(pattern[wanted], text[parts.Current]))
+            if (!parts.MoveNext())
                 return false;
+            if (MatchesPart(pattern[wanted], family[parts.Current]))
+                continue;
+            if (!family[parts.Current].Contains((byte)'*'))
+                return false;
+            matches = null;
         }
 
-        return !parts.MoveNext();
+        return parts.MoveNext() ? false : matches;
     }
 
     /// <summary>Each word between two stars is taken where it first occurs, so nothing is tried twice.</summary>

@@ -51,7 +51,9 @@ internal sealed class CallProgress(Action<CallProgress>? end) : IDisposable
 
     public long Tasks => Volatile.Read(ref _tasks);
 
-    public void AddTask() => Volatile.Write(ref _tasks, _tasks + 1);
+    public void AddTask() => AddTasks(1);
+
+    public void AddTasks(int count) => Volatile.Write(ref _tasks, _tasks + count);
 
     public void Dispose() => end?.Invoke(this);
 }

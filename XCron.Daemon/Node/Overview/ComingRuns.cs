@@ -48,11 +48,13 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var keyBuffer = new byte[ScheduleKey.UsualBytes];
         using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : ScanFor(query.Tasks);
         scan.DueByMs = query.UntilMs;
+        var window = query.Only is null ? WindowOf(query) : null;
+        scan.Filter = scan.Filter with { Window = window };
         while (scan.MoveNext())
         {
             // Once the result is full, tasks that are due after its last run need not be read.
             if (found.Last is { } last)
-                scan.DueByMs = -last.EndMs;
+                window?.EndWith(-last.EndMs, last.Task);
             var task = new TaskFrame(scan.Frame);
             if (!MayHaveRunsIn(query, task) || !Offer(found, query, task, task.NextDueMs))
                 continue;
@@ -80,6 +82,16 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     {
         _soon.Dispose();
         _all.Dispose();
+    }
+
+    private static RunWindow WindowOf(DueQuery query)
+    {
+        var window = new RunWindow(isNewestFirst: true) { Recurring = TaskTraits.Periodic };
+        if (query.After is { EndMs: < 0 } after && -after.EndMs >= query.SinceMs)
+            window.BeginAfter(-after.EndMs, after.Task);
+        else
+            window.BeginAfter(query.SinceMs, new TaskId(long.MaxValue));
+        return window;
     }
 
     /// <summary>A scan of the tasks that may match. The caller still checks each of them.</summary>

@@ -4,8 +4,9 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Counts the future runs for the timeline, up to the time "ahead" from now. For that it must read all tasks that are
-/// due in this time. It does so only when somebody asks, and so rarely that it uses at most 2 % of a core. Thread-safe.
+/// Counts the future runs for the timeline, up to the time "ahead" from now. It counts plain one-time tasks by the
+/// index, and reads the others. It does so only when somebody asks, and so rarely that it uses at most 2 % of a core.
+/// Thread-safe.
 /// </summary>
 internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ahead) : IDisposable
 {
@@ -13,7 +14,7 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
     private const int ReuseFactor = 50;
 
     /// <summary>
-    /// How long one call counts. The next call continues. A million tasks take 0.4 s of processor time.
+    /// How long one call counts. The next call continues. Reading a million tasks takes 0.4 s.
     /// </summary>
     private static readonly TimeSpan MaxTimePerCall = TimeSpan.FromMilliseconds(100);
 
@@ -46,7 +47,12 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
             if (_uncounted is null && needsNewCount)
             {
                 _next = new DueTable(nowMs, ahead, tasks.Calendars);
-                _uncounted = new TaskScan(tasks) { DueByMs = nowMs + (long)ahead.TotalMilliseconds };
+                _uncounted = new TaskScan(tasks)
+                {
+                    Filter = new() { WithoutTraits = TaskTraits.Paused },
+                    DueByMs = nowMs + (long)ahead.TotalMilliseconds,
+                    TryCount = _next.TryAdd,
+                };
                 _reuseUntil = started;
             }
 
@@ -113,6 +119,15 @@ internal sealed class DueTable(long countedAtMs, TimeSpan ahead, CalendarTable c
     private readonly int[] _due = new int[(int)((ahead + Behind).TotalMilliseconds / StepMs)];
     private readonly Dictionary<ScheduleKey, SharedSchedule> _repeating = [];
     private readonly byte[] _keyBuffer = new byte[ScheduleKey.UsualBytes];
+
+    /// <summary>Counts a one-time task that is not due yet. False for any task that must be read.</summary>
+    public bool TryAdd(IndexEntry task)
+    {
+        if ((task.Traits & ~TaskTraits.Delayed) != TaskTraits.None || task.EarliestRunMs <= countedAtMs)
+            return false;
+        Count(task.EarliestRunMs, 1);
+        return true;
+    }
 
     public void Add(in TaskFrame task)
     {

@@ -4,11 +4,8 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class FirstFew<TItem, TCursor>(int most)
     where TCursor : struct, IComparable<TCursor>
 {
-    private static readonly Comparer<TCursor> LastFirst =
-        Comparer<TCursor>.Create(static (left, right) => right.CompareTo(left));
-
     // The head is the last of the kept items. An item that comes before it replaces it.
-    private readonly PriorityQueue<TItem, TCursor> _kept = new(LastFirst);
+    private readonly PriorityQueue<TItem, LastFirst> _kept = new();
 
     public bool IsFull => _kept.Count == most;
 
@@ -21,11 +18,11 @@ internal sealed class FirstFew<TItem, TCursor>(int most)
     public void Add(TItem item, in TCursor cursor)
     {
         if (!IsFull)
-            _kept.Enqueue(item, cursor);
+            _kept.Enqueue(item, new(cursor));
         else if (Wants(cursor))
-            _kept.DequeueEnqueue(item, cursor);
+            _kept.DequeueEnqueue(item, new(cursor));
         if (IsFull && _kept.TryPeek(out _, out var last))
-            Last = last;
+            Last = last.Cursor;
     }
 
     /// <summary>Removes and returns the kept items in order.</summary>
@@ -37,5 +34,11 @@ internal sealed class FirstFew<TItem, TCursor>(int most)
         items.Reverse();
         Last = null;
         return items;
+    }
+
+    /// <summary>Unlike a comparer, this is compiled into the queue's code.</summary>
+    private readonly record struct LastFirst(TCursor Cursor) : IComparable<LastFirst>
+    {
+        public int CompareTo(LastFirst other) => other.Cursor.CompareTo(Cursor);
     }
 }

@@ -132,6 +132,12 @@ internal sealed class GuardedTasks(ITaskReader all, NamePrefix prefix) : ITaskRe
     public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
         all.TryFindNamed(shard, after, filter, names?.Within(_ownNames) ?? _ownNames, ids);
 
+    public byte[]? FindName(NameRange names, int skipped) => all.FindName(names.Within(_ownNames), skipped);
+
+    /// <summary>An entry does not show whose task it is.</summary>
+    public bool TryOfferEntries(ShardId shard, in ScanFilter filter, Predicate<IndexEntry> take, List<TaskId> others) =>
+        false;
+
     /// <summary>A group can have the tasks of several teams.</summary>
     public bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found) => false;
 

@@ -175,6 +175,14 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
     public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
         _tables.Tasks.TryFindNamed(shard, after, filter, names, ids);
 
+    public byte[]? FindName(NameRange names, int skipped) => _tables.Tasks.FindName(names, skipped);
+
+    public bool TryOfferEntries(ShardId shard, in ScanFilter filter, Predicate<IndexEntry> take, List<TaskId> others)
+    {
+        _tables.Tasks.OfferEntries(shard, filter, take, others);
+        return true;
+    }
+
     public bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found)
     {
         _tables.Tasks.GroupAlike(shard, filter, found);

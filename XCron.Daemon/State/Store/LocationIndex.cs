@@ -1,12 +1,11 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
 /// Finds a task in its shard: it maps the task's id to the location of its frame in <see cref="FramePages"/>. It is a
 /// list sorted by id, cut into blocks so that an insert moves few entries. Ids usually rise, so a create appends to the
-/// last block, and each task needs 19 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
+/// last block, and each task needs 22 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// Each entry also has the <see cref="ScanKeys"/> of its task. So the tasks that are due soon, periodic, paused or in
@@ -17,15 +16,16 @@ internal sealed class LocationIndex
     /// <summary>A value that is not a valid location.</summary>
     public const uint None = uint.MaxValue;
 
-    private const int BlockEntries = 512;
+    private const int BlockEntries = IndexBlock.MaxEntries;
 
     // Invariant: no block is empty, and the last id of each block is less than the first one of the next.
-    private readonly List<Block> _blocks = [];
+    private readonly List<IndexBlock> _blocks = [];
 
     // The entry that was found last, and the rest of its block. It is empty after an entry was added or removed. A
     // change looks up its task twice, and a burst takes the tasks in the order of their ids. So the wanted entry is
     // often the first or the second here, and needs no search.
-    private ArraySegment<Entry> _cursor;
+    private ArraySegment<IndexEntry> _cursor;
+    private IndexBlock? _cursorBlock;
 
     public int Count { get; private set; }
 
@@ -33,8 +33,13 @@ internal sealed class LocationIndex
     public long Bytes { get; private set; }
 
     /// <summary>All entries, sorted by id.</summary>
-    public IEnumerable<ArraySegment<Entry>> Blocks =>
-        _blocks.Select(static block => new ArraySegment<Entry>(block.Entries, 0, block.Count));
+    public IEnumerable<ArraySegment<IndexEntry>> Blocks => BlocksFor(new ScanFilter());
+
+    /// <summary>The blocks in which an entry may pass a filter.</summary>
+    public IEnumerable<ArraySegment<IndexEntry>> BlocksFor(ScanFilter filter) =>
+        from block in _blocks
+        where block.MayPass(filter)
+        select new ArraySegment<IndexEntry>(block.Entries, 0, block.Count);
 
     /// <summary>The id of the last task, or 0.</summary>
     public TaskId Last => _blocks is [.., var last] ? last.Entries[last.Count - 1].Task : default;
@@ -51,13 +56,12 @@ internal sealed class LocationIndex
     /// </summary>
     public uint Set(TaskId id, uint location, ScanKeys keys)
     {
-        var changed = new Entry(id, location, keys);
+        var changed = new IndexEntry(id, location, keys);
         ref var entry = ref EntryOf(id);
         if (!Unsafe.IsNullRef(ref entry))
         {
             var before = entry.Location;
-            if ((changed.Traits & ~entry.Traits) != 0)
-                _blocks[BlockOf(id)].Traits |= changed.Traits;
+            _cursorBlock!.NoteChange(changed.Traits);
             entry = changed;
             return before;
         }
@@ -65,7 +69,7 @@ internal sealed class LocationIndex
         _cursor = default;
         var blockIndex = Math.Max(0, BlockOf(id));
         if (_blocks.Count == 0)
-            _blocks.Add(new Block());
+            _blocks.Add(new IndexBlock());
         var position = ~_blocks[blockIndex].Find(id);
         if (_blocks[blockIndex].Count == BlockEntries)
             (blockIndex, position) = MakeRoom(blockIndex, position);
@@ -113,7 +117,7 @@ internal sealed class LocationIndex
         var copied = 0;
         for (; blockIndex < _blocks.Count && _blocks[blockIndex].Entries[0].Id <= lastId; blockIndex++, position = 0)
         {
-            if ((_blocks[blockIndex].Traits & filter.Traits) != filter.Traits)
+            if (!_blocks[blockIndex].MayPass(filter))
                 continue;
             var rest = _blocks[blockIndex].Entries.AsSpan(position, _blocks[blockIndex].Count - position);
             foreach (ref readonly var entry in rest)
@@ -170,20 +174,21 @@ internal sealed class LocationIndex
     }
 
     /// <summary>The entry of a task, or a null reference.</summary>
-    private ref Entry EntryOf(TaskId id)
+    private ref IndexEntry EntryOf(TaskId id)
     {
         if (_cursor is [var last, ..] && last.Task == id)
             return ref _cursor.AsSpan()[0];
         if (_cursor is [_, var next, ..] && next.Task == id)
             return ref (_cursor = _cursor.Slice(1)).AsSpan()[0];
         if (id.Value > Last.Value)
-            return ref Unsafe.NullRef<Entry>();
+            return ref Unsafe.NullRef<IndexEntry>();
 
         var blockIndex = BlockOf(id);
         var position = blockIndex < 0 ? -1 : _blocks[blockIndex].Find(id);
         if (position < 0)
-            return ref Unsafe.NullRef<Entry>();
-        _cursor = new ArraySegment<Entry>(_blocks[blockIndex].Entries, position, _blocks[blockIndex].Count - position);
+            return ref Unsafe.NullRef<IndexEntry>();
+        _cursorBlock = _blocks[blockIndex];
+        _cursor = new ArraySegment<IndexEntry>(_cursorBlock.Entries, position, _cursorBlock.Count - position);
         return ref _cursor.AsSpan()[0];
     }
 
@@ -215,11 +220,11 @@ internal sealed class LocationIndex
         {
             // Start a new block after a full one and leave that one full, because ids usually rise.
             if (blockIndex + 1 == _blocks.Count || _blocks[blockIndex + 1].Count == BlockEntries)
-                _blocks.Insert(blockIndex + 1, new Block());
+                _blocks.Insert(blockIndex + 1, new IndexBlock());
             return (blockIndex + 1, 0);
         }
 
-        var upper = new Block();
+        var upper = new IndexBlock();
         Bytes += _blocks[blockIndex].MoveTo(upper, BlockEntries / 2);
         _blocks.Insert(blockIndex + 1, upper);
         return position <= BlockEntries / 2
@@ -245,105 +250,5 @@ internal sealed class LocationIndex
     {
         Bytes -= _blocks[blockIndex].Bytes;
         _blocks.RemoveAt(blockIndex);
-    }
-
-    [StructLayout(LayoutKind.Sequential, Pack = 1)]
-    internal struct Entry(TaskId task, uint location, ScanKeys keys)
-    {
-        public long Id { get; } = task.Value;
-
-        public uint Location { get; init; } = location;
-
-        public uint DueSecond { get; } = (uint)Math.Clamp(keys.EarliestRunMs / 1000, 0, uint.MaxValue);
-
-        public TaskTraits Traits { get; } = keys.Traits;
-
-        public byte Queue { get; } = keys.Queue;
-
-        /// <summary>Belongs to <see cref="TaskKinds"/>. It is 0 after each change of the task.</summary>
-        public byte Kind { get; set; }
-
-        public readonly TaskId Task => new(Id);
-
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public readonly bool Passes(in ScanFilter filter) =>
-            (Traits & filter.Traits) == filter.Traits && DueSecond * 1000L <= filter.DueByMs
-            && (filter.Queue is null || Queue == filter.Queue);
-    }
-
-    private sealed class Block
-    {
-        private const int FirstEntries = 8;
-        private const int EntryBytes = 19;
-
-        private Entry[] _entries = [];
-
-        public Entry[] Entries => _entries;
-
-        public int Count { get; private set; }
-
-        /// <summary>The traits of all its tasks. A trait stays when the last task with it has gone.</summary>
-        public TaskTraits Traits { get; set; }
-
-        public long Bytes => (long)_entries.Length * EntryBytes;
-
-        /// <summary>The position of the task, or the complement of the position where it belongs.</summary>
-        public int Find(TaskId id)
-        {
-            var low = 0;
-            var end = Count;
-            if (end > 0 && _entries[end - 1].Id < id.Value)
-                return ~end;
-            while (low < end)
-            {
-                var middle = (low + end) / 2;
-                if (_entries[middle].Id < id.Value)
-                    low = middle + 1;
-                else
-                    end = middle;
-            }
-
-            return low < Count && _entries[low].Id == id.Value ? low : ~low;
-        }
-
-        /// <summary>Returns how many bytes of memory were added, like <see cref="MoveTo"/>.</summary>
-        public long Insert(int position, in Entry entry)
-        {
-            var grown = Reserve(Count + 1);
-            if (position < Count)
-                _entries.AsSpan(position, Count - position).CopyTo(_entries.AsSpan(position + 1));
-            _entries[position] = entry;
-            Traits |= entry.Traits;
-            Count++;
-            return grown;
-        }
-
-        public void RemoveAt(int position)
-        {
-            _entries.AsSpan(position + 1, Count - position - 1).CopyTo(_entries.AsSpan(position));
-            Count--;
-        }
-
-        /// <summary>Moves all entries from a position on to the end of another block.</summary>
-        public long MoveTo(Block other, int position)
-        {
-            var moved = _entries.AsSpan(position, Count - position);
-            var grown = other.Reserve(other.Count + moved.Length);
-            moved.CopyTo(other._entries.AsSpan(other.Count));
-            other.Count += moved.Length;
-            other.Traits |= Traits;
-            Count = position;
-            return grown;
-        }
-
-        private long Reserve(int entries)
-        {
-            if (entries <= _entries.Length)
-                return 0;
-            var before = Bytes;
-            var twice = Math.Max(FirstEntries, _entries.Length * 2);
-            Array.Resize(ref _entries, Math.Min(BlockEntries, Math.Max(entries, twice)));
-            return Bytes - before;
-        }
     }
 }

@@ -18,6 +18,9 @@ internal sealed class NameOrder(LocationIndex locations, FramePages pages)
     private readonly HashSet<TaskId> _changed = [];
     private List<TaskId>? _sorted;
 
+    // Where the last range began among the named tasks. The next page of a listing begins a little later.
+    private int _lastStart;
+
     /// <summary>Call it after each write of a task, while the task's earlier frame can still be read.</summary>
     /// <param name="before">The location of that frame, or <see cref="LocationIndex.None"/> for a new task.</param>
     public void NotePut(TaskRecord task, uint before)
@@ -42,11 +45,22 @@ internal sealed class NameOrder(LocationIndex locations, FramePages pages)
     public void Find(in NameRange range, out ReadOnlySpan<TaskId> unnamed, out ReadOnlySpan<TaskId> named)
     {
         var sorted = CollectionsMarshal.AsSpan(Refresh());
-        var firstNamed = CountBefore(sorted, [], new TaskId(long.MaxValue));
+        var firstNamed = CountFewBefore(sorted, [], new TaskId(long.MaxValue));
         unnamed = range.HasUnnamed ? sorted[..firstNamed] : [];
         named = sorted[firstNamed..];
-        named = named[CountBefore(named, range.First.Span, default)..];
-        named = named[..CountBefore(named, range.End.Span, default)];
+        var goesOn = _lastStart > 0 && _lastStart <= named.Length
+            && NameOf(named[_lastStart - 1]).SequenceCompareTo(range.First.Span) < 0;
+        var skipped = goesOn ? _lastStart : 0;
+        _lastStart = skipped + CountFewBefore(named[skipped..], range.First.Span, default);
+        named = named[_lastStart..];
+        named = named[..CountFewBefore(named, range.End.Span, default)];
+    }
+
+    /// <summary>The name that comes after so many others of the range, or null.</summary>
+    public byte[]? FindName(in NameRange range, int skipped)
+    {
+        Find(range, out _, out var named);
+        return skipped < named.Length ? NameOf(named[skipped]).ToArray() : null;
     }
 
     private List<TaskId> Refresh()
@@ -74,6 +88,15 @@ internal sealed class NameOrder(LocationIndex locations, FramePages pages)
 
         _changed.Clear();
         return _sorted;
+    }
+
+    /// <summary>An exponential search, which reads few names if the result is small.</summary>
+    private int CountFewBefore(ReadOnlySpan<TaskId> sorted, ReadOnlySpan<byte> name, TaskId id)
+    {
+        var (low, end) = (0, 0);
+        while (end < sorted.Length && Compare(NameOf(sorted[end]), sorted[end], name, id) < 0)
+            (low, end) = (end + 1, 16 * (end + 1));
+        return low + CountBefore(sorted[low..Math.Min(end, sorted.Length)], name, id);
     }
 
     private int CountBefore(ReadOnlySpan<TaskId> sorted, ReadOnlySpan<byte> name, TaskId id)
@@ -116,6 +139,9 @@ internal readonly record struct NameRange(ReadOnlyMemory<byte> First, ReadOnlyMe
         var start = pattern.IndexOf((byte)'*') is >= 0 and var star ? pattern[..star] : pattern;
         return start.IsEmpty ? null : Of(start) with { HasUnnamed = true };
     }
+
+    public bool Contains(ReadOnlySpan<byte> name) =>
+        name.SequenceCompareTo(First.Span) >= 0 && name.SequenceCompareTo(End.Span) < 0;
 
     /// <summary>The tasks that are in both ranges.</summary>
     public NameRange Within(NameRange other) => new(

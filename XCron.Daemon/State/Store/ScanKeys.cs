@@ -8,12 +8,14 @@ namespace XCron.Daemon.State.Store;
 /// <param name="Queue">See <see cref="HashOfQueue"/>.</param>
 internal readonly record struct ScanKeys(long EarliestRunMs, TaskTraits Traits, byte Queue = 0)
 {
-    public static ScanKeys Of(in TaskFrame task, TaskQueue? queue) =>
-        new(task.EarliestRunMs, TraitsOf(task.Definition, task.Phase, task.MayHaveFailed), HashOfQueue(queue?.Name));
+    public static ScanKeys Of(in TaskFrame task, TaskQueue? queue) => new(
+        task.EarliestRunMs,
+        TraitsOf(task.Definition, task.Phase, task.NextDelayMs, task.MayHaveFailed),
+        HashOfQueue(queue?.Name));
 
     public static ScanKeys Of(TaskRecord task) => new(
         TaskFrame.EarliestRunOf(task),
-        TraitsOf(task.Definition, task.Phase, mayHaveFailed: task.FailCount > 0 || !task.Runs.IsEmpty),
+        TraitsOf(task.Definition, task.Phase, task.NextDelayMs, mayHaveFailed: task.FailCount > 0 || !task.Runs.IsEmpty),
         HashOfQueue(task.Queue?.Name));
 
     /// <summary>0 for the default queue. Two queues can have the same hash, and it differs between processes.</summary>
@@ -22,14 +24,14 @@ internal readonly record struct ScanKeys(long EarliestRunMs, TaskTraits Traits, 
             ? (byte)0
             : (byte)(1 + ((uint)name.GetHashCode(StringComparison.Ordinal) % byte.MaxValue));
 
-    private static TaskTraits TraitsOf(EncodedDefinition definition, TaskPhase phase, bool mayHaveFailed)
+    private static TaskTraits TraitsOf(EncodedDefinition definition, TaskPhase phase, long delayMs, bool mayHaveFailed)
     {
         var traits = phase == TaskPhase.Paused ? TaskTraits.Paused : TaskTraits.None;
         if (definition.Type == TaskType.Periodic)
             traits |= TaskTraits.Periodic | TaskTraits.Repairable;
         if (mayHaveFailed || phase is TaskPhase.Failed or TaskPhase.Expired)
             traits |= TaskTraits.Troubled | TaskTraits.Repairable;
-        return traits;
+        return delayMs == 0 ? traits : traits | TaskTraits.Delayed;
     }
 }
 
@@ -46,19 +48,25 @@ internal enum TaskTraits : byte
 
     /// <summary>Periodic or troubled. No other task has a run to retry or to dismiss.</summary>
     Repairable = 8,
+
+    /// <summary>Jitter delays its next run.</summary>
+    Delayed = 16,
 }
 
 /// <summary>Selects tasks by their <see cref="ScanKeys"/>. A new filter selects all.</summary>
 internal readonly record struct ScanFilter()
 {
-    /// <summary>
-    /// Only tasks that may have a run by this time. Whole seconds are compared, so 06:00:00.100 also selects a task
-    /// that is due at 06:00:00.900.
-    /// </summary>
+    /// <summary>Only tasks that may have a run by this time.</summary>
     public long DueByMs { get; init; } = long.MaxValue;
 
     /// <summary>Only tasks with all of these traits.</summary>
     public TaskTraits Traits { get; init; }
+
+    /// <summary>Only tasks with none of these traits.</summary>
+    public TaskTraits WithoutTraits { get; init; }
+
+    /// <summary>Only tasks that may be in this window.</summary>
+    public RunWindow? Window { get; init; }
 
     /// <summary>Only tasks whose queue has this <see cref="ScanKeys.HashOfQueue"/>.</summary>
     public byte? Queue { get; init; }

@@ -108,7 +108,7 @@ internal readonly ref struct TaskFrame
 
     public TaskPhase Phase { get; }
 
-    public long NextDueMs { get; }
+    public long NextDueMs { get; init; }
 
     public long NextDelayMs { get; }
 

@@ -16,9 +16,8 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     // A cache of decoded records, for some tasks with an attempt in progress. The pages have these tasks too.
     private readonly ClaimedRecords _claimed = new();
 
-    // Each is null until a reader needs it.
+    // Null until a reader needs it.
     private NameOrder? _names;
-    private TaskKinds? _kinds;
 
     // Written under the lock, read without it.
     private int _count;
@@ -104,10 +103,17 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         }
     }
 
-    public void GroupAlike(in ScanFilter filter, AlikeTasks found)
+    public byte[]? FindName(in NameRange names, int skipped)
     {
         lock (_lock)
-            (_kinds ??= new(_locations, _pages)).Group(filter, found);
+            return (_names ??= new(_locations, _pages)).FindName(names, skipped);
+    }
+
+    /// <summary>Runs a reader of the index under the lock.</summary>
+    public void Read(Action<LocationIndex, FramePages> read)
+    {
+        lock (_lock)
+            read(_locations, _pages);
     }
 
     public void Put(TaskRecord record, ReadOnlySpan<FrozenTasks> freezes)

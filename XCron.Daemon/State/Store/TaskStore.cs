@@ -15,6 +15,7 @@ internal sealed class TaskStore
 {
     private readonly TaskShard[] _shards = new TaskShard[ShardId.Count];
     private readonly Lock _freezesLock = new();
+    private readonly TaskKinds _kinds;
 
     // Volatile: read by the applier for each change, and replaced when a freeze ends. Almost always empty.
     private volatile FrozenTasks[] _freezes = [];
@@ -22,11 +23,12 @@ internal sealed class TaskStore
     // The sum over all shards. Written by the applier, read by any thread.
     private long _shardBytes;
 
-    public TaskStore()
+    public TaskStore(int maxKinds = TaskKinds.MaxKinds)
     {
         for (var shard = 0; shard < _shards.Length; shard++)
             _shards[shard] = new TaskShard(new ShardId(shard), this);
         Names = new NameIndex(this);
+        _kinds = new TaskKinds(_shards, maxKinds);
     }
 
     public NameIndex Names { get; }
@@ -81,9 +83,28 @@ internal sealed class TaskStore
     public bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids) =>
         names is not null && _shards[shard.Value].TryFindNamed(after, filter, names.Value, ids);
 
-    /// <inheritdoc cref="TaskKinds.Group"/>
-    public void GroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found) =>
-        _shards[shard.Value].GroupAlike(filter, found);
+    /// <summary>
+    /// The name that comes after so many others of the range in one shard, or null. About 256 times as many tasks come
+    /// before that name in all shards.
+    /// </summary>
+    public byte[]? FindName(NameRange names, int skipped) => _shards[0].FindName(names, skipped);
+
+    /// <inheritdoc cref="TaskKinds.Group(ShardId, ScanFilter, AlikeTasks)"/>
+    public void GroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found) => _kinds.Group(shard, filter, found);
+
+    /// <summary>Offers the index entry of each task that passes a filter. Lists the tasks that are not taken.</summary>
+    public void OfferEntries(ShardId shard, ScanFilter filter, Predicate<IndexEntry> take, List<TaskId> others) =>
+        _shards[shard.Value].Read((locations, _) =>
+        {
+            foreach (var block in locations.BlocksFor(filter))
+            {
+                foreach (ref var entry in block.AsSpan())
+                {
+                    if (entry.Passes(filter) && !take(entry))
+                        others.Add(entry.Task);
+                }
+            }
+        });
 
     public void Put(TaskRecord record) => ShardOf(record.Id).Put(record, _freezes);
 

@@ -30,6 +30,12 @@ internal interface ITaskReader : ITaskLookup
     /// <inheritdoc cref="TaskStore.TryFindNamed"/>
     bool TryFindNamed(ShardId shard, TaskId after, in ScanFilter filter, NameRange? names, List<TaskId> ids);
 
+    /// <inheritdoc cref="TaskStore.FindName"/>
+    byte[]? FindName(NameRange names, int skipped);
+
+    /// <summary>See <see cref="TaskStore.OfferEntries"/>. False if this reader cannot.</summary>
+    bool TryOfferEntries(ShardId shard, in ScanFilter filter, Predicate<IndexEntry> take, List<TaskId> others);
+
     /// <summary>Groups the tasks of a shard, see <see cref="TaskKinds"/>. False if this reader cannot.</summary>
     bool TryGroupAlike(ShardId shard, in ScanFilter filter, AlikeTasks found);
 

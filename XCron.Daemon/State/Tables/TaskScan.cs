@@ -26,9 +26,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     private int _shard;
     private int _nextListed;
 
-    // The tasks of this shard in the range of names, if the scan reads only those. Null before that is decided.
-    private readonly List<TaskId> _named = [];
-    private bool? _readsNamed;
+    // The tasks of this shard that an index has chosen, and whether the scan reads only those. Null before it decides.
+    private readonly List<TaskId> _chosen = [];
+    private bool? _readsChosen;
 
     // Offsets in the piece: where the current frame starts, where the next frame starts, and where the last frame ends.
     private int _start;
@@ -44,6 +44,12 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
 
     /// <summary>Tasks with other names may be skipped. It can be narrowed during the scan.</summary>
     public NameRange? Names { get; set; }
+
+    /// <summary>
+    /// For a count: gets the index entry of a task, and returns true if it has counted the task by that. The scan then
+    /// leaves the task out. It is called under the lock of a shard, and only if the reader shows its index.
+    /// </summary>
+    public Predicate<IndexEntry>? TryCount { get; init; }
 
     /// <inheritdoc cref="ScanFilter.DueByMs"/>
     public long DueByMs
@@ -76,8 +82,8 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     {
         _shard++;
         _last = _after;
-        _named.Clear();
-        _readsNamed = null;
+        _chosen.Clear();
+        _readsChosen = null;
         _nextListed = 0;
         _pieceBytes = FirstBytes;
         _start = 0;
@@ -103,20 +109,21 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
         for (; _shard < ShardId.Count; SkipShard())
         {
             var shard = new ShardId(_shard);
-            _readsNamed ??= TryFindNamed(shard);
-            if (_readsNamed.Value ? FillFromList(CollectionsMarshal.AsSpan(_named)) : FillFrom(shard, _last, Filter))
+            _readsChosen ??= TryChoose(shard);
+            if (_readsChosen.Value ? FillFromList(CollectionsMarshal.AsSpan(_chosen)) : FillFrom(shard, _last, Filter))
                 return true;
         }
 
         return false;
     }
 
-    private bool TryFindNamed(ShardId shard)
+    private bool TryChoose(ShardId shard)
     {
-        if (!tasks.TryFindNamed(shard, _after, Filter, Names, _named))
+        var hasCounted = TryCount is not null && tasks.TryOfferEntries(shard, Filter, TryCount, _chosen);
+        if (!hasCounted && !tasks.TryFindNamed(shard, _after, Filter, Names, _chosen))
             return false;
-        _named.RemoveAll(id => id.Value <= _after.Value || id.Value > Filter.LastId.Value);
-        _named.Sort();
+        _chosen.RemoveAll(id => id.Value <= _after.Value || id.Value > Filter.LastId.Value);
+        _chosen.Sort();
         return true;
     }
 

@@ -47,7 +47,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     {
         var planner = new BulkPlanner(state, request.Intent, audit) { Judge = Judge };
         _tally = planner.Tally;
-        _matched = request.CountGone(state.Tasks);
+        _matched = request.CountGone(state.Tasks) + CountHealthy();
         var error = await planner.RunAsync(Matches().SelectMany(ItemsOf), CancellationToken.None);
 
         // A person who clears away late runs may not know that the filter also finds runs that are still in time.
@@ -68,10 +68,31 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private static bool IsRetrying(TimeAccount time) => time.Latest?.Open is { LastAttempt: not null };
 
+    /// <summary>Counts the matching one-time tasks that never failed. Named tasks are read with the others.</summary>
+    private long CountHealthy()
+    {
+        var healthy = 0L;
+        var mayMatch = (request.Filter.ScanFilter.Traits & (TaskTraits.Periodic | TaskTraits.Troubled)) == 0;
+        if (!mayMatch || request.SkipsHealthy || request.Only is not null)
+            return healthy;
+
+        new TaskCensus(state.Tasks, state.Time, request.Filter, fromMs: 0, stepMs: long.MaxValue)
+        {
+            WithoutTraits = TaskTraits.Repairable,
+        }.Take(dueByMs: long.MaxValue, Add, CancellationToken.None);
+        return healthy;
+
+        void Add(in TaskFrame task, int count)
+        {
+            healthy += count;
+            request.Progress?.AddTasks(count);
+        }
+    }
+
     private IEnumerable<TaskRecord> Matches()
     {
         using var scan = request.Scan(state.Tasks);
-        if (request.SkipsHealthy)
+        if (request.SkipsHealthy || request.Only is null)
             scan.Filter = scan.Filter with { Traits = scan.Filter.Traits | TaskTraits.Repairable };
         while (NextMatch(scan) is { } task)
             yield return task;

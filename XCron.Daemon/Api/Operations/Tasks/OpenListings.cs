@@ -24,8 +24,8 @@ internal sealed class OpenListings
 
     private readonly Lock _lock = new();
 
-    // The listing that was used last comes last. Each has the page on which it has returned each task.
-    private readonly OrderedDictionary<Guid, Dictionary<TaskId, int>> _listings = [];
+    // The listing that was used last comes last.
+    private readonly OrderedDictionary<Guid, Listing> _listings = [];
     private int _tasks;
 
     /// <summary>Whether an earlier page of the listing had this task.</summary>
@@ -33,8 +33,8 @@ internal sealed class OpenListings
     {
         lock (_lock)
         {
-            return _listings.TryGetValue(page.Listing, out var pages) && pages.TryGetValue(task, out var number)
-                && number < page.Number;
+            return _listings.TryGetValue(page.Listing, out var listing)
+                && listing.Pages.TryGetValue(task, out var number) && number < page.Number;
         }
     }
 
@@ -43,24 +43,32 @@ internal sealed class OpenListings
     {
         lock (_lock)
         {
-            var pages = Remove(page.Listing) ?? [];
-            foreach (var (task, _) in pages.Where(listed => listed.Value >= page.Number))
-                pages.Remove(task);
+            var listing = Remove(page.Listing) ?? new Listing([], LastPage: 0);
+            var pages = listing.Pages;
+            if (page.Number <= listing.LastPage)
+            {
+                foreach (var (task, _) in pages.Where(listed => listed.Value >= page.Number))
+                    pages.Remove(task);
+            }
+
             foreach (var task in tasks.Take(MaxTasks - pages.Count))
                 pages[task.Id] = page.Number;
             while (_listings.Count >= MaxListings || _tasks + pages.Count > MaxTasks)
                 Remove(_listings.GetAt(0).Key);
-            _listings.Add(page.Listing, pages);
+            _listings.Add(page.Listing, listing with { LastPage = page.Number });
             _tasks += pages.Count;
         }
     }
 
-    private Dictionary<TaskId, int>? Remove(Guid listing)
+    private Listing? Remove(Guid id)
     {
-        _listings.Remove(listing, out var pages);
-        _tasks -= pages?.Count ?? 0;
-        return pages;
+        _listings.Remove(id, out var listing);
+        _tasks -= listing?.Pages.Count ?? 0;
+        return listing;
     }
+
+    /// <param name="Pages">The page on which it has returned each task.</param>
+    private sealed record Listing(Dictionary<TaskId, int> Pages, int LastPage);
 }
 
 /// <summary>A page of a listing in <see cref="OpenListings"/>. It is the end of a cursor.</summary>

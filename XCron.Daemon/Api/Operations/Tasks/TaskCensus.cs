@@ -6,7 +6,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
 /// Goes through the matching tasks for a count by family, state and step of time. Of the tasks that these do not tell
-/// apart, it usually reads only the earliest.
+/// apart, it usually reads only one.
 /// </summary>
 /// <param name="fromMs">Where one of the steps begins.</param>
 /// <param name="stepMs">The length of each step.</param>
@@ -15,39 +15,62 @@ internal sealed class TaskCensus(ITaskReader tasks, TimeProvider time, TaskFilte
     /// <summary>Longer than it takes to count a shard.</summary>
     private const long SoonMs = 2000;
 
-    /// <param name="count">For how many tasks this one stands. It is the earliest of them.</param>
+    /// <summary>Reading a task costs as much as grouping so many.</summary>
+    private const int GroupedPerRead = 50;
+
+    /// <param name="count">For how many tasks this one stands. It has the due time of the earliest of them.</param>
     public delegate void Counter(in TaskFrame task, int count);
 
     /// <summary>For a count that needs more of a task, such as its queue.</summary>
     public bool ReadsEach { get; init; }
 
+    /// <summary>Tasks with one of these traits are left out.</summary>
+    public TaskTraits WithoutTraits { get; init; }
+
     /// <param name="dueByMs">Tasks without a run until this time may be left out.</param>
     public void Take(long dueByMs, Counter add, CancellationToken aborted)
     {
         using var all = filter.Scan(tasks);
-        all.DueByMs = Math.Min(all.DueByMs, dueByMs);
-        var found = new AlikeTasks(fromMs, stepMs);
+        all.Filter = all.Filter with { DueByMs = Math.Min(all.DueByMs, dueByMs), WithoutTraits = WithoutTraits };
+        var found = new AlikeTasks(fromMs, stepMs, filter.IsSameFor);
         for (var shard = 0; shard < ShardId.Count; shard++)
         {
             aborted.ThrowIfCancellationRequested();
-            found.Reset(soonMs: time.GetUtcNow().ToUnixTimeMilliseconds() + SoonMs);
+            found.SoonMs = time.GetUtcNow().ToUnixTimeMilliseconds() + SoonMs;
+            found.Others.Clear();
+            var oldGroups = found.Groups.Count;
 
-            // A reader groups all shards or none, so nothing is counted yet.
-            if (ReadsEach || !filter.IsOnlyByState || !tasks.TryGroupAlike(new ShardId(shard), all.Filter, found))
+            // The first shard decides whether to group at all, so nothing is counted yet.
+            if (ReadsEach || !filter.IsOnlyByNameAndState || !tasks.TryGroupAlike(new(shard), all.Filter, found)
+                || (shard == 0 && AreNamesFaster(all, found)))
             {
                 AddEach(all, add, aborted);
                 return;
             }
 
-            var frames = found.Frames.WrittenSpan;
-            foreach (var count in found.Counts)
-            {
-                Add(frames, count, add);
-                frames = frames[TaskFrame.LengthOf(frames)..];
-            }
-
+            // A caller has room for only so many families, so it learns of a group before the other tasks.
+            AddGroups(found.Groups[oldGroups..], add);
             using var others = new TaskScan(tasks, [.. found.Others]);
             AddEach(others, add, aborted);
+        }
+
+        AddGroups(found.Groups, add);
+    }
+
+    /// <summary>Whether few tasks have the names of the filter, such as those of one tenant.</summary>
+    private bool AreNamesFaster(TaskScan all, AlikeTasks firstShard)
+    {
+        List<TaskId> named = [];
+        var reads = firstShard.Others.Count + (firstShard.Groups.Sum(static group => group.Count) / GroupedPerRead);
+        return tasks.TryFindNamed(new ShardId(0), after: default, all.Filter, all.Names, named) && named.Count <= reads;
+    }
+
+    private void AddGroups(List<AlikeGroup> groups, Counter add)
+    {
+        foreach (var group in groups.Where(static group => group.Count > 0))
+        {
+            Add(group.Sample, group.Count, add);
+            group.Count = 0;
         }
     }
 
@@ -56,13 +79,12 @@ internal sealed class TaskCensus(ITaskReader tasks, TimeProvider time, TaskFilte
         while (scan.MoveNext())
         {
             aborted.ThrowIfCancellationRequested();
-            Add(scan.Frame, count: 1, add);
+            Add(new TaskFrame(scan.Frame), count: 1, add);
         }
     }
 
-    private void Add(ReadOnlySpan<byte> frame, int count, Counter add)
+    private void Add(in TaskFrame task, int count, Counter add)
     {
-        var task = new TaskFrame(frame);
         if (filter.Matches(task))
             add(task, count);
     }

@@ -134,8 +134,21 @@ internal sealed record TaskFilter
     /// <summary>The clock, which is required to filter by state: a task that is due can count as waiting.</summary>
     public TimeProvider? Time { get; init; }
 
-    /// <summary>Whether it selects by nothing but the type, the state and the last run.</summary>
-    public bool IsOnlyByState => !NeedsPause && !(this with { Type = null }).NeedsDefinition;
+    /// <summary>Whether it selects by nothing but the name, the type, the state and the last run.</summary>
+    public bool IsOnlyByNameAndState =>
+        !NeedsPause && !(this with { Type = null, NamePrefix = null, InFamily = null, Match = null }).NeedsDefinition;
+
+    /// <summary>What the index can check of this filter.</summary>
+    public ScanFilter ScanFilter => new()
+    {
+        Traits = Traits,
+        Queue = Queue is null ? null : ScanKeys.HashOfQueue(Encoding.UTF8.GetString(Queue)),
+        DueByMs = State == TaskStates.Waiting ? NowMs : long.MaxValue,
+    };
+
+    /// <summary>The names that can match, or null for all.</summary>
+    public NameRange? PossibleNames =>
+        NamePrefix is null ? NameRange.OfPattern(Match ?? InFamily) : NameRange.Of(NamePrefix);
 
     /// <summary>The traits that all matching tasks have. Only periodic tasks have a calendar or a set.</summary>
     private TaskTraits Traits =>
@@ -217,16 +230,20 @@ internal sealed record TaskFilter
     }
 
     /// <summary>A scan of the tasks that may match. The caller still checks each of them.</summary>
-    public TaskScan Scan(ITaskReader tasks, TaskId after = default) => new(tasks, after)
+    public TaskScan Scan(ITaskReader tasks, TaskId after = default) =>
+        new(tasks, after) { Filter = ScanFilter, Names = PossibleNames };
+
+    /// <summary>Whether its filters by name match either all tasks of a kind, or none.</summary>
+    public bool IsSameFor(TaskKind kind)
     {
-        Filter = new()
-        {
-            Traits = Traits,
-            Queue = Queue is null ? null : ScanKeys.HashOfQueue(Encoding.UTF8.GetString(Queue)),
-            DueByMs = State == TaskStates.Waiting ? NowMs : long.MaxValue,
-        },
-        Names = NamePrefix is null ? NameRange.OfPattern(Match ?? InFamily) : NameRange.Of(NamePrefix),
-    };
+        if (NamePrefix is null && Match is null)
+            return true;
+        var family = Encoding.UTF8.GetBytes(kind.Family);
+        var firstId = family.IndexOf((byte)'*');
+        var reachesId = kind.IsNamed && firstId >= 0 && NamePrefix?.Length > firstId
+            && NamePrefix.StartsWith(family.AsSpan(0, firstId));
+        return !reachesId && (Match is null || NamePattern.MatchesFamily(Match, family) is not null);
+    }
 
     public bool Matches(TaskRecord task) =>
         (State is null || HasState(task)) &&

@@ -51,31 +51,13 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// <param name="hasTime">Null if there is no time limit.</param>
     public TaskPage ReadInOrder(Func<bool>? hasTime)
     {
-        using var scan = filter.Scan(tasks);
         if (order == TaskOrder.NextRun)
-            return Read(scan, hasTime);
+            return ReadByNextRun(hasTime);
 
         // The indexes find the tasks that come before the rest.
-        var laterNames = NameRange.Of([]) with { First = after?.Name ?? default };
-        var trait = order == TaskOrder.Slowdown ? TaskTraits.Periodic : TaskTraits.Troubled;
-        if (order == TaskOrder.Name)
-            scan.Names = laterNames.Within(scan.Names ?? laterNames);
-        else
-            scan.Filter = scan.Filter with { Traits = scan.Filter.Traits | trait };
         var isInRest = after?.Key >= KeyOfRest;
-        for (var count = 1; !isInRest && scan.MoveNext(); count++)
-        {
-            var task = new TaskFrame(scan.Frame);
-            if (PositionOf(task) is var position && position.Key != KeyOfRest)
-                Offer(task, position);
-
-            // Once the page is full, the scan may skip the names after its last task.
-            if (order == TaskOrder.Name && _first.Last is { } last)
-                scan.Names = scan.Names!.Value with { End = last.Name };
-            if (count % TasksPerClockCheck == 0 && hasTime is not null && !hasTime())
-                return TakeIncomplete();
-        }
-
+        if (!isInRest && !(order == TaskOrder.Name ? TryOfferNamed(hasTime) : TryOffer(names: null, hasTime)))
+            return TakeIncomplete();
         var hasRest = order != TaskOrder.Name || filter.NamePrefix is null;
         return hasRest && !_first.IsFull ? ReadById(hasTime) : Take();
     }
@@ -93,8 +75,8 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
                 break;
 
             // Once the page is full, the scan may skip the tasks that run later than its last task.
-            if (order == TaskOrder.NextRun && _first.Last is { } last)
-                scan.DueByMs = Math.Min(scan.DueByMs, last.Key);
+            if (scan.Filter.Window is { } window && _first.Last is { } last)
+                window.EndWith(last.Key, last.Id);
             if (count % TasksPerClockCheck == 0 && hasTime is not null && !hasTime())
                 return TakeIncomplete();
         }
@@ -142,6 +124,65 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
             if (hasTime is not null && !hasTime())
                 return order == TaskOrder.Id ? Take(searchedTo: new(order, 0, default, start)) : TakeIncomplete();
         }
+    }
+
+    private TaskPage ReadByNextRun(Func<bool>? hasTime)
+    {
+        var window = new RunWindow();
+        if (after is { } cursor)
+            window.BeginAfter(cursor.Key, cursor.Id);
+        using var scan = filter.Scan(tasks);
+        scan.Filter = scan.Filter with { Window = window };
+        return Read(scan, hasTime);
+    }
+
+    /// <summary>
+    /// Searches a short range of names first, which usually fills the page. That does not pay if the index selects the
+    /// tasks by something else. Returns false if the time is up.
+    /// </summary>
+    private bool TryOfferNamed(Func<bool>? hasTime)
+    {
+        var names = NameRange.Of([]) with { First = after?.Name ?? default };
+        names = names.Within(filter.PossibleNames ?? names);
+
+        // About twice the page, and enough for a small page although the names are not spread quite evenly.
+        var namesInShard = 4 + (2 * limit / ShardId.Count);
+        if (filter.ScanFilter == new ScanFilter() && tasks.FindName(names, namesInShard) is { } end)
+        {
+            if (!TryOffer(names with { End = end }, hasTime))
+                return false;
+            names = names with { First = end };
+        }
+
+        return _first.IsFull || TryOffer(names, hasTime);
+    }
+
+    /// <summary>Offers the tasks that come before the rest. Returns false if the time is up.</summary>
+    /// <param name="names">Null unless the order is by name.</param>
+    private bool TryOffer(NameRange? names, Func<bool>? hasTime)
+    {
+        using var scan = filter.Scan(tasks);
+        var trait = order == TaskOrder.Slowdown ? TaskTraits.Periodic : TaskTraits.Troubled;
+        if (names is null)
+            scan.Filter = scan.Filter with { Traits = scan.Filter.Traits | trait };
+        else
+            scan.Names = names;
+        for (var count = 1; scan.MoveNext(); count++)
+        {
+            // A scan can return tasks outside its range. They must not be offered twice.
+            var task = new TaskFrame(scan.Frame);
+            var position = PositionOf(task);
+            if (position.Key != KeyOfRest && names?.Contains(position.Name.Span) != false)
+                Offer(task, position);
+
+            // Once the page is full, the scan may skip the names after its last task.
+            if (names is not null && _first.Last is { } last)
+                scan.Names = names.Value with { End = last.Name };
+            if (count % TasksPerClockCheck == 0 && hasTime is not null && !hasTime())
+                return false;
+        }
+
+        return true;
     }
 
     private TaskScan ScanRest(TaskId start)
