@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Tests.Cli;
@@ -66,7 +67,7 @@ internal sealed class HistoryCommandTests : CommandFixture
     [TestCase("503", "503")]
     [TestCase("=289057701458138645", "'=289057701458138645")]
     public void Only_digits_that_Excel_would_change_are_written_as_its_text(string text, string cell) =>
-        Assert.That(Csv.LineOf([text], isForExcel: true), Is.EqualTo($"{cell}\r\n"));
+        Assert.That(new StringBuilder().AppendCsv([text], isForExcel: true).ToString(), Is.EqualTo($"{cell}\r\n"));
 
     [Test]
     public async Task Get_finds_a_run_whose_task_is_gone()
@@ -88,5 +89,5 @@ internal sealed class HistoryCommandTests : CommandFixture
     [TestCase("a\r\n-1", "a -1")]
     [TestCase("", "")]
     public void No_cell_is_a_formula(string text, string cell) =>
-        Assert.That(Csv.LineOf([text]), Is.EqualTo($"{cell}\r\n"));
+        Assert.That(new StringBuilder().AppendCsv([text], isForExcel: false).ToString(), Is.EqualTo($"{cell}\r\n"));
 }

@@ -43,10 +43,18 @@ internal sealed class ApiClient(
         where TData : class =>
         TryNodesAsync(request, async (response, cancellationToken) =>
         {
-            var envelope = await ReadEnvelopeAsync(request, response, cancellationToken);
-            var data = envelope.DataAs<TData>() ?? throw NotOfXCron(response);
-            return new ApiReply<TData>(data, (JsonElement)envelope.Data!);
+            using var envelope = await ReadEnvelopeAsync(request, response, cancellationToken);
+            var json = DataOf(envelope).Clone();
+            return new ApiReply<TData>(json.Deserialize(ResponseJson.TypeOf<TData>())!, json);
         });
+
+    /// <summary>For large responses: the caller disposes the envelope, so that its memory is used again.</summary>
+    /// <inheritdoc cref="SendAsync" path="/exception"/>
+    public Task<JsonDocument> ReadAsync(ApiRequest request) =>
+        TryNodesAsync(request, (response, token) => ReadEnvelopeAsync(request, response, token));
+
+    /// <summary>The data of an envelope from <see cref="ReadAsync"/>.</summary>
+    public static JsonElement DataOf(JsonDocument envelope) => envelope.RootElement.GetProperty("data");
 
     /// <summary>
     /// Opens a response that has no envelope: a backup, an export or events. The caller disposes the stream, limits the
@@ -56,7 +64,7 @@ internal sealed class ApiClient(
     {
         if (response.Content.Headers.ContentType?.MediaType is "application/x-ndjson" or "text/event-stream")
             return await response.Content.ReadAsStreamAsync(cancellationToken);
-        await ReadEnvelopeAsync(request, response, cancellationToken);
+        using var envelope = await ReadEnvelopeAsync(request, response, cancellationToken);
         throw NotOfXCron(response);
     });
 
@@ -180,36 +188,46 @@ internal sealed class ApiClient(
     }
 
     /// <summary>Reads a response to its end, and throws if it is an error.</summary>
-    private async Task<Envelope> ReadEnvelopeAsync(
+    private async Task<JsonDocument> ReadEnvelopeAsync(
         ApiRequest request, HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        using var _ = response;
+        using var read = response;
         if (response.Content.Headers.ContentType?.MediaType != "application/json")
             throw NotOfXCron(response);
-        var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        var envelope = JsonSerializer.Deserialize(bytes, ResponseJson.TypeOf<Envelope>());
-        if (envelope is null || envelope.Uuid == Guid.Empty)
+        var document = await JsonDocument.ParseAsync(
+            await response.Content.ReadAsStreamAsync(cancellationToken),
+            new() { MaxDepth = ResponseJson.MaxDepth },
+            cancellationToken);
+        var root = document.RootElement;
+        if (FieldOf(root, "uuid", JsonValueKind.String)?.TryGetGuid(out _) != true)
             throw NotOfXCron(response);
 
-        if (envelope.Data is JsonElement { ValueKind: JsonValueKind.Object } data
-            && !request.IsQuiet && data.TryGetProperty("warnings", out var warnings))
+        var data = FieldOf(root, "data", JsonValueKind.Object);
+        if (!request.IsQuiet && FieldOf(data, "warnings", JsonValueKind.Array) is { } warnings)
         {
             foreach (var warning in warnings.EnumerateArray())
                 terminal.Warn(warning.ToString());
         }
 
-        return envelope.Code switch
+        if (data is not null && FieldOf(root, "code", JsonValueKind.Number)?.GetDouble() == ApiCode.Ok)
+            return document;
+        var envelope = root.Deserialize(ResponseJson.TypeOf<Envelope>())!;
+        throw envelope.Code switch
         {
-            ApiCode.Ok => envelope,
-            ApiCode.NoKey => throw new ApiException(envelope)
+            ApiCode.Ok => NotOfXCron(response),
+            ApiCode.NoKey => new ApiException(envelope)
                 { Details = [$"Put the key into the variable {ConnectionSettings.KeyVariable}, or use --key-file."] },
-            ApiCode.NoSuchPath => throw new ApiException(envelope)
+            ApiCode.NoSuchPath => new ApiException(envelope)
                 { Details = ["The node may be older than this program, or the path of its URL may be wrong."] },
-            ApiCode.Conflict when envelope.Reason == ApiReason.BodyForgotten => throw new ApiException(envelope)
+            ApiCode.Conflict when envelope.Reason == ApiReason.BodyForgotten => new ApiException(envelope)
                 { Details = [Words.ForgottenBodyAdvice] },
-            _ => throw new ApiException(envelope),
+            _ => new ApiException(envelope),
         };
     }
+
+    private static JsonElement? FieldOf(JsonElement? json, string name, JsonValueKind kind) =>
+        json is { ValueKind: JsonValueKind.Object } found && found.TryGetProperty(name, out var value)
+        && value.ValueKind == kind ? value : null;
 
     private static bool SaysThatNothingWasWritten(ApiException error) => error.Envelope.Reason == ApiReason.NotWritten;
 

@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Cli.Output;
@@ -7,7 +9,10 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
 
-/// <summary>The items of a call that has pages. Only one page is in memory at a time.</summary>
+/// <summary>
+/// The items of a call that has pages. It reads the next page while the caller handles one, so the caller must not use
+/// the <see cref="ApiClient"/> between two items.
+/// </summary>
 /// <param name="request">The call without limit and cursor.</param>
 /// <param name="field">The field of the data that has the items.</param>
 /// <param name="limit">How many items to read at most.</param>
@@ -36,7 +41,7 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
         await foreach (var items in ReadPagesAsync())
         {
             foreach (var item in items)
-                yield return new ApiReply<TItem>(item.Deserialize(ResponseJson.TypeOf<TItem>())!, item);
+                yield return new ApiReply<TItem>(item.Deserialize(ResponseJson.TypeOf<TItem>())!, item.Clone());
         }
     }
 
@@ -46,29 +51,34 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
         // Nothing is written before the first page has come, so that an error leaves the output empty.
         var start = $"{{\"{field}\":[";
         var isFirst = true;
-        await foreach (var items in ReadPagesAsync().Where(static items => items.Length > 0))
+        var page = new ArrayBufferWriter<byte>();
+        await foreach (var items in ReadPagesAsync())
         {
-            var texts = items.Select(static item => PlainText.OfJson(item.GetRawText()));
-            Write((isFirst ? start : ",") + string.Join(',', texts));
-            isFirst = false;
+            page.ResetWrittenCount();
+            foreach (var item in items)
+            {
+                Encoding.UTF8.GetBytes(isFirst ? start : ",", page);
+                page.Write(PlainText.OfJson(JsonMarshal.GetRawUtf8Value(item)));
+                isFirst = false;
+            }
+
+            terminal.WriteRaw(page.WrittenSpan);
         }
 
-        Write($"{(isFirst ? start : "")}],\"complete\":{(IsComplete && !HasMore ? "true" : "false")}}}\n");
-
-        void Write(string text) => terminal.WriteRaw(Encoding.UTF8.GetBytes(text));
+        var end = $"{(isFirst ? start : "")}],\"complete\":{(IsComplete && !HasMore ? "true" : "false")}}}\n";
+        terminal.WriteRaw(Encoding.UTF8.GetBytes(end));
     }
 
+    /// <summary>The items of a page are valid until the next page.</summary>
     private async IAsyncEnumerable<JsonElement[]> ReadPagesAsync()
     {
-        string? cursor = null;
         var left = limit;
         HashSet<string> listed = [];
-        do
+        for (var next = AskAsync(cursor: null); next is not null;)
         {
-            var size = Math.Min(left, PageItems).ToString(CultureInfo.InvariantCulture);
-            var page = (await api.SendAsync<RawJson>(
-                request with { Query = [.. request.Query, ("limit", size), ("cursor", cursor)] })).Json;
-            cursor = page.GetProperty("next_cursor").GetString();
+            using var envelope = await next;
+            var page = ApiClient.DataOf(envelope);
+            var cursor = page.GetProperty("next_cursor").GetString();
             HasMore = cursor is not null;
             IsComplete &= !page.TryGetProperty("complete", out var complete) || complete.GetBoolean();
             if (page.TryGetProperty("complete_since", out var since) && since.ValueKind != JsonValueKind.Null)
@@ -77,9 +87,24 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
                 Warnings = [.. warnings.EnumerateArray().Select(static warning => warning.GetString()!)];
             JsonElement[] items = [.. page.GetProperty(field).EnumerateArray().Where(IsNew)];
             left -= items.Length;
-            yield return items;
+            next = HasMore && left > 0 ? AskAsync(cursor) : null;
+            try
+            {
+                yield return items;
+            }
+            finally
+            {
+                // The caller may stop early, and then uses the client itself.
+                await (next ?? Task.CompletedTask).ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            }
         }
-        while (HasMore && left > 0);
+
+        Task<JsonDocument> AskAsync(string? cursor)
+        {
+            var size = Math.Min(left, PageItems).ToString(CultureInfo.InvariantCulture);
+            return api.ReadAsync(request with { Query = [.. request.Query, ("limit", size), ("cursor", cursor)] });
+        }
 
         bool IsNew(JsonElement item) => IdField is null || listed.Add(item.GetProperty(IdField).GetString()!);
     }

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace XCron.Daemon.Text;
@@ -13,6 +14,12 @@ internal static partial class PlainText
     /// characters only in strings, where an escape means the same.
     /// </summary>
     public static string OfJson(string json) => Escape(string.Concat(json.Split(['\t', '\r', '\n'])));
+
+    /// <summary>The same in UTF-8.</summary>
+    public static ReadOnlySpan<byte> OfJson(ReadOnlySpan<byte> json) =>
+        json.ContainsAnyExceptInRange((byte)' ', (byte)'~')
+            ? Encoding.UTF8.GetBytes(OfJson(Encoding.UTF8.GetString(json)))
+            : json;
 
     private static string Escape(string text) =>
         Control().Replace(text, static found => $@"\u{(int)found.ValueSpan[0]:X4}");

@@ -14,7 +14,7 @@ internal static class CsvExport
     public static readonly Option<bool> ForExcel =
         Options.Switch("--excel", "Like --csv, in a form in which Excel keeps Chinese text and long ids");
 
-    private const int MaxBufferedCharacters = 32 * 1024;
+    private const int MaxBufferedCharacters = 16 * 1024;
 
     public static bool IsAsked(Invocation cli)
     {
@@ -31,10 +31,13 @@ internal static class CsvExport
     {
         var isForExcel = cli.Get(ForExcel);
         var lines = new StringBuilder(isForExcel ? "\uFEFF" : "");
-        lines.Append(Csv.LineOf(columns.Select(static column => column.Heading)));
+        string?[] cells = [.. columns.Select(static column => column.Heading)];
+        lines.AppendCsv(cells, isForExcel: false);
         await foreach (var (row, _) in rows.ReadAsync())
         {
-            lines.Append(Csv.LineOf(columns.Select(column => TextOf(column.ValueOf(row))), isForExcel));
+            for (var column = 0; column < columns.Length; column++)
+                cells[column] = TextOf(columns[column].ValueOf(row));
+            lines.AppendCsv(cells, isForExcel);
             if (lines.Length >= MaxBufferedCharacters)
                 Flush();
         }

@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Output;
@@ -11,8 +12,12 @@ internal static class Csv
     /// <summary>Excel shows a longer number as 1.23E+11, and keeps only 15 of its digits.</summary>
     private const int MaxExcelDigits = 11;
 
-    public static string LineOf(IEnumerable<string?> cells, bool isForExcel = false) =>
-        $"{string.Join(',', cells.Select(cell => isForExcel ? ExcelCellOf(cell) : CellOf(cell)))}\r\n";
+    public static StringBuilder AppendCsv(this StringBuilder lines, ReadOnlySpan<string?> cells, bool isForExcel)
+    {
+        for (var index = 0; index < cells.Length; index++)
+            lines.Append(index == 0 ? "" : ",").Append(isForExcel ? ExcelCellOf(cells[index]) : CellOf(cells[index]));
+        return lines.Append("\r\n");
+    }
 
     /// <summary>Writes digits that Excel would change as ="007", which it shows as that text.</summary>
     private static string ExcelCellOf(string? value) =>
@@ -23,9 +28,16 @@ internal static class Csv
     /// <summary>Some spreadsheets split at semicolons, and would begin a new cell there.</summary>
     private static string CellOf(string? value)
     {
-        var text = string.Join(';', PlainText.Of(value ?? "").Split(';').Select(Defuse));
+        if (string.IsNullOrEmpty(value) || IsPlain(value))
+            return value ?? "";
+        var text = string.Join(';', PlainText.Of(value).Split(';').Select(Defuse));
         return text.AsSpan().ContainsAny(",;\"") ? $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : text;
     }
+
+    /// <summary>Most cells are names, numbers and times, which need no change.</summary>
+    private static bool IsPlain(ReadOnlySpan<char> value) =>
+        value is [var first, ..] && char.IsAsciiLetterOrDigit(first)
+        && !value.ContainsAnyExceptInRange(' ', '~') && !value.ContainsAny(",;\"");
 
     private static string Defuse(string text) =>
         FormulaStarts.Contains(text.FirstOrDefault(static one => one != '"' && !char.IsWhiteSpace(one)))
