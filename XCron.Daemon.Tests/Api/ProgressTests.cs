@@ -8,7 +8,7 @@ internal sealed class ProgressTests
     public async Task A_bulk_call_shows_its_progress_under_its_id_until_it_ends()
     {
         var running = new RunningHost();
-        for (var i = 0; i < 600; i++)
+        for (var i = 0; i < 1100; i++)
             await running.CreateAsync($"many/{i}");
         var host = running.Host;
         host.Replica.Gate = new();
@@ -21,8 +21,8 @@ internal sealed class ProgressTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That((await pausing).Data.GetProperty("changed").GetInt32(), Is.EqualTo(600));
-            Assert.That(during, Is.EqualTo("""{"tasks":500}"""), "the first write waits");
+            Assert.That((await pausing).Data.GetProperty("changed").GetInt32(), Is.EqualTo(1100));
+            Assert.That(during, Is.EqualTo("""{"tasks":1000}"""), "the first write waits, and the next is ready");
             Assert.That(ofOther, Is.EqualTo("{}"));
             Assert.That(await AskAsync("mine"), Is.EqualTo("{}"));
         }

@@ -27,11 +27,19 @@ internal static class BatchHandler
     {
         if (step.KindCase is Kind.Retry or Kind.Run or Kind.Dismiss && tables.Version.Has(Rule.RepairsInBatches))
             return Repair(tables, step);
-        if (step.KindCase is not (Kind.Delete or Kind.Pause or Kind.Resume))
+        if (step.KindCase is Kind.Delete or Kind.Pause)
+            return ApplyStep(tables, step, index, isChecked: false);
+        if (step.Resume is not { } resume)
             return StepResult.Of(ResultCode.Invalid);
-        return Rebase(tables, step) is { } rebased
-            ? ApplyStep(tables, rebased, index, isChecked: false)
-            : StepResult.Of(ResultCode.Changed);
+        var task = tables.Find(new TaskId(resume.TaskId));
+        return StillFits(resume, task) ? Resume(tables, resume, task) : StepResult.Of(ResultCode.Changed);
+    }
+
+    /// <summary>A run or an earlier step may have changed the task. That must not refuse the resume.</summary>
+    private static StepResult Resume(StateTables tables, ResumeTask resume, TaskRecord? task)
+    {
+        resume.Revision = task?.Revision ?? 0;
+        return StepResult.Of((int)PauseHandler.Apply(tables, resume, task).Code);
     }
 
     private static StepResult Repair(StateTables tables, TaskCommand step) => StepResult.OfRepair(
@@ -81,8 +89,8 @@ internal static class BatchHandler
     {
         if (step.Update is { } update && FindChanged(tables, update.TaskId, update.Revision) is { } toUpdate)
             return RebaseUpdate(update, toUpdate) is { } rebased ? new TaskCommand { Update = rebased } : null;
-        if (step.Resume is { } resume && FindChanged(tables, resume.TaskId, resume.Revision) is { } toResume)
-            return StillFits(resume, toResume) ? step : null;
+        if (step.Resume is { } resume)
+            return StillFits(resume, tables.Find(new TaskId(resume.TaskId))) ? step : null;
         return step;
     }
 
@@ -90,8 +98,11 @@ internal static class BatchHandler
     private static TaskRecord? FindChanged(StateTables tables, long id, long revision) =>
         tables.Find(new TaskId(id)) is { } task && task.Revision != revision ? task : null;
 
-    private static bool StillFits(ResumeTask resume, TaskRecord task)
+    private static bool StillFits(ResumeTask resume, TaskRecord? task)
     {
+        if (task is null || task.Revision == resume.Revision)
+            return true;
+
         var isAnotherPause = resume.PauseMs != 0 && task.Pause is { } pause && pause.TimeMs != resume.PauseMs;
         var isExtended = resume.PauseUntilMs != 0 && task.Pause?.UntilMs != resume.PauseUntilMs;
         if (isAnotherPause || isExtended)
@@ -172,18 +183,17 @@ internal static class BatchHandler
         // In a batch, a create has only one task.
         if (step.Create is { } create)
             return Create(tables, create.Tasks[0]);
+        if (step.Resume is { } resume)
+            return Resume(tables, resume, tables.Find(new TaskId(resume.TaskId)));
 
         // An earlier step may have changed the task, for example its followers. That must not refuse this step.
         if (step.Update is { } update)
             update.Revision = tables.Find(new TaskId(update.TaskId))!.Revision;
-        if (step.Resume is { } resume)
-            resume.Revision = tables.Find(new TaskId(resume.TaskId))?.Revision ?? 0;
         var result = step.KindCase switch
         {
             Kind.Update => UpdateTaskHandler.Apply(tables, step.Update, isChecked),
             Kind.Delete => DeleteTaskHandler.Apply(tables, step.Delete, index, isChecked),
             Kind.Pause => PauseHandler.Apply(tables, step.Pause),
-            Kind.Resume => PauseHandler.Apply(tables, step.Resume),
             Kind.SetQueue => QueueHandlers.Apply(tables, step.SetQueue, index),
             _ => CalendarHandlers.Apply(tables, step.SetCalendar),
         };

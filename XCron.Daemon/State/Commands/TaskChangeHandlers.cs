@@ -99,9 +99,13 @@ internal static class PauseHandler
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
-    public static ApplyResult Apply(StateTables tables, ResumeTask command)
+    public static ApplyResult Apply(StateTables tables, ResumeTask command) =>
+        Apply(tables, command, tables.Find(new TaskId(command.TaskId)));
+
+    /// <param name="record">The task of the command, or null if there is none.</param>
+    public static ApplyResult Apply(StateTables tables, ResumeTask command, TaskRecord? record)
     {
-        if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
+        if (record is null)
             return new ApplyResult(ResultCode.UnknownTask);
         if (record.Phase != TaskPhase.Paused)
             return new ApplyResult(ResultCode.NotPaused);

@@ -52,6 +52,12 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
     /// <summary>What a dry run has counted. Null in a real call.</summary>
     public PlanDraft? Draft { get; } = intent.NewDraft(state);
 
+    /// <summary>
+    /// Whether the next tasks are judged while the log applies the ones before. The verdict on a repair must wait,
+    /// because it depends on the runs that earlier repairs have opened, and on their memory.
+    /// </summary>
+    private bool JudgesAhead => intent.Action.IsForTasks();
+
     /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="items">The times of one task must be together, the oldest first.</param>
     /// <param name="cancellationToken">Ends the loop between two writes.</param>
@@ -90,13 +96,30 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
 
     private async Task<ApiError?> WriteAsync(IEnumerable<BulkItem> items, CancellationToken cancellationToken)
     {
-        foreach (var some in FindCommands(items).Chunk(_writer.MaxSteps))
+        using var chunks = FindCommands(items).Chunk(_writer.MaxSteps).GetEnumerator();
+        for (var hasChunk = chunks.MoveNext(); hasChunk;)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            var some = chunks.Current;
             if (intent.IsDryRun)
+            {
                 Array.ForEach(some, step => CountOrWait(step.Item, step.Verdict));
-            else if ((RefuseWrite?.Invoke(some.Length) ?? await _writer.WriteAsync(some, CountApplied)) is { } error)
+                hasChunk = chunks.MoveNext();
+                continue;
+            }
+
+            if (RefuseWrite?.Invoke(some.Length) is { } refusal)
+                return refusal;
+
+            // Only one write is in progress, and only this method counts. So the order stays, and no lock is needed.
+            List<(BulkStep Step, StepResult Result)> decided = new(some.Length);
+            var writing = _writer.WriteAsync(some, (step, result) => decided.Add((step, result)));
+            hasChunk = JudgesAhead && chunks.MoveNext();
+            var error = await writing;
+            decided.ForEach(one => CountApplied(one.Step, one.Result));
+            if (error is not null)
                 return error;
+            hasChunk = JudgesAhead ? hasChunk : chunks.MoveNext();
         }
 
         return null;

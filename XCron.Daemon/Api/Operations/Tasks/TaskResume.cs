@@ -26,7 +26,15 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
     public static TaskResume Make(TaskRecord record, StateAccess state, ApiSettings settings)
     {
-        var resume = Plan(record, state, settings);
+        // A bulk resume can have millions of tasks that have missed nothing, and have nothing open.
+        var nowMs = state.NowMs;
+        if (record is { Definition.Type: TaskType.OneShot, Runs.IsEmpty: true, QueuedDueMs: 0, IsWatched: false }
+            && record.NextDueMs > nowMs)
+        {
+            return new(NewCommand(record, state, nowMs));
+        }
+
+        var resume = Plan(record, state, settings, nowMs);
         if (record.IsInOrder)
             resume = resume with { RunsNowMs = FindRunNowInOrder(record, state) };
 
@@ -71,9 +79,8 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             : [];
     }
 
-    private static TaskResume Plan(TaskRecord record, StateAccess state, ApiSettings settings)
+    private static ResumeTask NewCommand(TaskRecord record, StateAccess state, long nowMs)
     {
-        var nowMs = state.NowMs;
         var resume = new ResumeTask
         {
             TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs, PauseMs = record.Pause?.TimeMs ?? 0,
@@ -82,7 +89,12 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         // A second pause keeps the time of the first, so only the end shows it.
         if (state.Tasks.Version.Has(Rule.PausesAreKept))
             resume.PauseUntilMs = record.Pause?.UntilMs ?? 0;
+        return resume;
+    }
 
+    private static TaskResume Plan(TaskRecord record, StateAccess state, ApiSettings settings, long nowMs)
+    {
+        var resume = NewCommand(record, state, nowMs);
         var terms = record.Definition.Terms;
         var isPeriodicWithoutDue = terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
         var hasUsedAllRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;
