@@ -14,7 +14,7 @@ internal sealed class CreateCommandTests
 
         var command = new CreateCommand(StateFixture.CreateCommand(tasks));
 
-        Assert.That(command.Check(), Is.EqualTo(taskCount));
+        Assert.That(command.CountTasks(), Is.EqualTo(taskCount));
         var place = 0;
         foreach (var entry in command)
         {

@@ -19,8 +19,11 @@ internal static class ConsoleLogging
         logging.SetMinimumLevel(level);
         logging.AddFilter(DaemonTrace.AuditCategory, LogLevel.Information);
 
-        // Below Warning, these two categories quote queries and malformed headers, which can have secrets.
-        logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", AtLeastWarning(level));
+        // This category quotes queries, which can have secrets. At any level, it also makes the web server start an
+        // activity and a log scope for each request.
+        logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
+
+        // Below Warning, this one quotes malformed headers.
         logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.BadRequests", AtLeastWarning(level));
         if (level > LogLevel.Debug)
         {

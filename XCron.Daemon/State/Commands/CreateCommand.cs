@@ -59,13 +59,13 @@ internal readonly ref struct CreateCommand
         return false;
     }
 
-    /// <summary>Reads all tasks, so that nothing is applied if one is invalid. Returns their number.</summary>
-    /// <exception cref="InvalidDataException">The command is damaged or from a newer version.</exception>
-    public int Check()
+    /// <summary>Counts the tasks without reading them.</summary>
+    /// <exception cref="InvalidDataException">The command is damaged.</exception>
+    public int CountTasks()
     {
         var count = 0;
-        for (var tasks = GetEnumerator(); tasks.MoveNext();)
-            count++;
+        for (var tasks = new WireReader(_body); !tasks.AtEnd; count++)
+            tasks.Skip(tasks.ReadTag());
         return count;
     }
 

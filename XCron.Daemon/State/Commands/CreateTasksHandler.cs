@@ -16,7 +16,7 @@ internal static class CreateTasksHandler
 
     public static ApplyResult Apply(StateTables tables, CreateCommand command)
     {
-        var tasks = command.Check();
+        var tasks = command.CountTasks();
         var answers = tasks <= AnswersOnStack ? stackalloc StepResult[AnswersOnStack] : new StepResult[tasks];
         var count = 0;
         var code = ResultCode.Ok;

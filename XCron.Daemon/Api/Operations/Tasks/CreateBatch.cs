@@ -2,7 +2,6 @@ using System.Buffers;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -44,8 +43,7 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     /// Whether the log must record who has sent the call. It does not for plain creates of one-time tasks, which are
     /// most creates, and so stay cheap.
     /// </summary>
-    public bool NeedsAuthor =>
-        _replacing is not null || (Command.Count > 0 && new CreateCommand(Command).NeedsAuthor());
+    public bool NeedsAuthor { get; private set; }
 
     /// <summary>
     /// Whether a later step may have to read the task's JSON again, to compare it with the task that has its name. That
@@ -64,6 +62,7 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
         var copy = NeedsJson(in task, error) ? json.ToArray() : null;
         if (copy is not null && Replaces(in task))
         {
+            NeedsAuthor = true;
             _replacing ??= [];
             _replacing.Add(new(index, task.Text(TaskFields.Name), copy));
 
@@ -84,6 +83,7 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
             return;
         }
 
+        NeedsAuthor |= !task.IsOneShot || task.IsSet(TaskFields.Paused);
         var chosen = task.IsSet(TaskFields.Name) ? TaskDefaults.ChosenIn(in task) : Chosen.None;
         if (chosen != Chosen.None)
         {
