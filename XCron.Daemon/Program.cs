@@ -45,6 +45,7 @@ async Task<int> RunAsync(CancellationToken stop)
             await Console.Error.WriteAsync(ProgramName.PutInto(refused.Message, environment.ProgramName));
             return ConfigurationOutcome.Refused.ExitCode;
         case ConfigurationOutcome.Run run:
+            StartupPages.Release();
             if (PoolThreads.StartAll() is { } shortage)
             {
                 await Console.Error.WriteAsync(shortage);
