@@ -2,6 +2,7 @@ using System.Globalization;
 using bench;
 using bench.Breadth;
 using bench.BullMq;
+using bench.Compare;
 using bench.Creates;
 using Demo;
 using bench.Layers;
@@ -25,6 +26,8 @@ switch (args)
         return await BackupProfile.RunAsync(options);
     case ["breadth", .. var options]:
         return await BreadthProfile.RunAsync(options);
+    case ["compare", .. var options]:
+        return await CompareProfile.RunAsync(options);
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
     case ["bullmq", .. var options]:

@@ -93,6 +93,7 @@ internal static class BreadthCases
             Has = "'changed':200,",
             Sql = "SELECT count(*) FROM tasks WHERE name LIKE 'order/%/cancel' AND state = 'failed'",
         },
+        new("changeTasks {'action':'retry','match':'$orders','dry_run':true}") { Has = "'changed':200," },
         new("runFailed {'match':'$orders','dry_run':true}"),
         .. Each(
             "previewSchedule?format=@daily", $"timeline?{Week}", "status", "stats", "targets", "events", "listAlerts",
@@ -152,6 +153,8 @@ internal static class BreadthCases
     private static BreadthCase[] LongJobs() =>
     [
         new("xcron list --prefix order/ --json") { Tasks = static shop => shop.Waiting + shop.Finished },
+        new("xcron list --order next_run --json") { Tasks = static shop => shop.All },
+        new("xcron runs --status due --match $orders --json") { Tasks = static shop => shop.Waiting },
         new("xcron list --prefix report/ --toml") { Tasks = static shop => shop.Periodic },
         new("xcron history --csv") { Tasks = static shop => shop.Finished },
         new("export") { Tasks = static shop => shop.All },

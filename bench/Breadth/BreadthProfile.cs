@@ -9,8 +9,8 @@ namespace bench.Breadth;
 /// <summary>Times each call, command and page in a shop and in one ten times as large, worst growth first.</summary>
 internal sealed class BreadthProfile(ProfileOptions options, ShopShape shape, Requests requests)
 {
-    private const string Usage = "usage: breadth [--shape plain|tenants|bodies] [--only REGEX] [--except REGEX] "
-        + "[--percent 5..100] [--turns N] [--job-turns N] [--postgres 0] [--server PATH]";
+    private const string Usage = "usage: breadth [--shape plain|tenants|bodies|midnight] [--only REGEX] "
+        + "[--except REGEX] [--percent 5..100] [--turns N] [--job-turns N] [--postgres 0] [--server PATH]";
 
     private const int Growth = 10;
     private const int MaxErrorLength = 300;
@@ -63,6 +63,7 @@ internal sealed class BreadthProfile(ProfileOptions options, ShopShape shape, Re
         var worstFirst = rows.Except(failed).OrderByDescending(static row => GrowthOf(row.Small, row.Large));
         foreach (var (one, small, large) in worstFirst)
         {
+            Figures.Note(one.Request, large.MedianMs, Unit.Milliseconds);
             Console.WriteLine(
                 $"{GrowthOf(small, large),6:F1} {small.MedianMs,9:F1} {large.MedianMs,9:F1} {small.FirstMs,9:F1} "
                 + $"{large.FirstMs,9:F1} {small.SqlMs,7:F1} {large.SqlMs,7:F1} {small.TaskMicroseconds,7:F1} "

@@ -12,6 +12,9 @@ internal enum ShopShape
 
     /// <summary>As the plain one, with bodies of 1 KB for orders and 5 KB for periodic tasks.</summary>
     Bodies,
+
+    /// <summary>As the plain one, but all orders are due at the same time.</summary>
+    Midnight,
 }
 
 /// <summary>A task of a shop, in the state that it has when the shop is ready.</summary>
@@ -118,6 +121,10 @@ internal sealed class ShopTasks(ShopSize size, ShopShape shape, long nowUnixSeco
     }
 
     /// <summary>Within five days from tomorrow.</summary>
-    private long DueOf(int number) => nowUnixSeconds + Day
-        + (shape == ShopShape.Tenants ? number * 104_729L % (5 * Day) : 5L * Day * number / Count);
+    private long DueOf(int number) => nowUnixSeconds + Day + shape switch
+    {
+        ShopShape.Tenants => number * 104_729L % (5 * Day),
+        ShopShape.Midnight => 0,
+        _ => 5L * Day * number / Count,
+    };
 }

@@ -12,7 +12,7 @@ internal static class BullMqProfile
     private const int Jobs = 30_000;
 
     private static readonly TimeProvider Time = TimeProvider.System;
-    private static readonly string[] Figures = ["single creates", "creates in batches", "a burst"];
+    private static readonly string[] Names = ["single creates", "creates in batches", "a burst"];
 
     public static async Task<int> RunAsync(string[] arguments)
     {
@@ -26,10 +26,11 @@ internal static class BullMqProfile
             turns.Add((await OfXCronAsync(options, receiver), await OfBullMqAsync(options, receiver)));
 
         Console.WriteLine("| per second | xcron | BullMQ | ratio |\n| --- | --- | --- | --- |");
-        foreach (var (index, name) in Figures.Index())
+        foreach (var (index, name) in Names.Index())
         {
             var (ours, theirs) = (Median(turn => turn.Ours[index]), Median(turn => turn.Theirs[index]));
             var ratio = Median(turn => turn.Ours[index] / turn.Theirs[index]);
+            Figures.Note($"{name}, times BullMQ", ratio, Unit.Share);
             Console.WriteLine(FormattableString.Invariant($"| {name} | {ours:N0} | {theirs:N0} | {ratio:0.0} |"));
         }
 

@@ -5,7 +5,7 @@ using bench.Harness;
 namespace bench.Creates;
 
 /// <summary>
-/// Measures createTasks for several kinds of tasks, and what their runs cost. Beside the rate, it prints the processor
+/// Measures single creates, batches of several kinds of tasks, and their runs. Beside the rate, it prints the processor
 /// time and the allocated bytes, because a regression can hide in the noise of a rate.
 /// </summary>
 internal static class CreatesProfile
@@ -13,6 +13,7 @@ internal static class CreatesProfile
     private const int BatchSize = 1000;
     private const int Connections = 4;
     private const int WarmUpTasks = 50_000;
+    private const int SingleCreates = 10_000;
     private const int RunningTasks = 20_000;
     private const int LeadSeconds = 3;
     private const string Usage = "usage: creates [--tasks N] [--turns N] [--server PATH] [--against PATH]";
@@ -48,6 +49,12 @@ internal static class CreatesProfile
                 using var server = ServerProcess.Daemons(1, binary)[0];
                 using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{server.Port}") };
                 var node = new Node(client, new ServerFigures(server), receiver);
+                if (kind == Kinds[0])
+                {
+                    costs.Add(("a single create, kept connection", binary, await node.MeasureSingleAsync(true)));
+                    costs.Add(("a single create, new connection", binary, await node.MeasureSingleAsync(false)));
+                }
+
                 if (kind != Different)
                     costs.Add(($"a run, {kind.Name}", binary, await node.MeasureRunsAsync(kind)));
                 costs.Add(($"a create, {kind.Name}", binary, await node.MeasureCreatesAsync(kind, tasks)));
@@ -58,9 +65,12 @@ internal static class CreatesProfile
         foreach (var same in costs.OrderBy(static one => one.What, StringComparer.Ordinal)
             .GroupBy(static one => (one.What, one.Binary), static one => one.Cost))
         {
+            Figures.Note($"{same.Key.What}, rate", Median(static cost => cost.PerSecond), Unit.PerSecond);
+            Figures.Note($"{same.Key.What}, processor", Median(static cost => cost.Microseconds), Unit.Microseconds);
+            Figures.Note($"{same.Key.What}, allocated", Median(static cost => cost.Bytes), Unit.Bytes);
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"  {same.Key.What,-30} {Median(static cost => cost.PerSecond),9:N0} per second "
+                $"  {same.Key.What,-32} {Median(static cost => cost.PerSecond),9:N0} per second "
                 + $"{Median(static cost => cost.Microseconds),6:F1} µs {Median(static cost => cost.Bytes),7:N0} bytes  "
                 + $"{same.Key.Binary ?? "compiled at run time"}"));
 
@@ -90,6 +100,18 @@ internal static class CreatesProfile
             {
                 var start = Time.GetTimestamp();
                 await CreateAsync(requests, tasks);
+                return Time.GetElapsedTime(start);
+            });
+        }
+
+        public async Task<Cost> MeasureSingleAsync(bool keepAlive)
+        {
+            var load = new AbLoad([client.BaseAddress!.Port], keepAlive);
+            await load.RunAsync(SingleCreates);
+            return await MeasureAsync(SingleCreates, async () =>
+            {
+                var start = Time.GetTimestamp();
+                await load.RunAsync(SingleCreates);
                 return Time.GetElapsedTime(start);
             });
         }

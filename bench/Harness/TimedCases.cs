@@ -21,6 +21,7 @@ internal static class TimedCases
             List<Figure> figures = [];
             for (var turn = 0; turn < options.Number("--turns", 3); turn++)
                 figures.AddRange(await OnNewNodesAsync(measure));
+            figures.ForEach(figure => Figures.Note($"{index + 1}. {figure.Name}", figure.Value, figure.Unit));
             Console.WriteLine($"{index + 1}. {title}");
             foreach (var turns in figures.GroupBy(static figure => figure.Name, static figure => figure.Value))
                 Console.WriteLine($"  {turns.Key}: {Text(turns.Median())} ({string.Join(", ", turns.Select(Text))})");
@@ -61,5 +62,8 @@ internal static class TimedCases
         }
     }
 
-    internal sealed record Figure(string Name, double Value);
+    internal sealed record Figure(string Name, double Value)
+    {
+        public Unit Unit { get; init; } = Name.EndsWith(", s", StringComparison.Ordinal) ? Unit.Seconds : Unit.Number;
+    }
 }

@@ -23,7 +23,7 @@ internal static class LimitsProfile
         for (var number = options.Number("--from", 1); number <= options.Number("--to", Stories.All.Length); number++)
         {
             var story = Stories.All[number - 1];
-            List<(string What, bool IsFull, Figures Figures)> found = [];
+            List<(string What, bool IsFull, Cost Cost)> found = [];
             for (var turn = 0; turn < 2 * options.Number("--turns", 1); turn++)
             {
                 var isFull = turn % 2 == 1;
@@ -34,6 +34,12 @@ internal static class LimitsProfile
                     async (what, work) => found.Add((what, isFull, await MeasureAsync(node, work))));
             }
 
+            foreach (var (what, _, cost) in found.Where(static one => one.IsFull))
+            {
+                Figures.Note($"{number}. {what}, processor", cost.Seconds, Unit.Seconds);
+                Figures.Note($"{number}. {what}, the latest other run", cost.LateMs, Unit.Milliseconds);
+            }
+
             foreach (var part in found.GroupBy(static one => one.What))
             {
                 Console.WriteLine(string.Create(
@@ -41,10 +47,10 @@ internal static class LimitsProfile
                     $"| {number} | {part.Key} | {story.Size:N0} | {Both("0.00", static one => one.Seconds)} | "
                     + $"{Both("0", static one => one.Megabytes)} | {Both("0", static one => one.LateMs)} |"));
 
-                string Both(string format, Func<Figures, double> figure) => string.Join(
+                string Both(string format, Func<Cost, double> figure) => string.Join(
                     ", ",
                     from one in part
-                    group figure(one.Figures) by one.IsFull into turns
+                    group figure(one.Cost) by one.IsFull into turns
                     select turns.Median().ToString(format, CultureInfo.InvariantCulture));
             }
         }
@@ -53,7 +59,7 @@ internal static class LimitsProfile
     }
 
     /// <summary>The processor time is without what the node needs for the other runs in that time.</summary>
-    private static async Task<Figures> MeasureAsync(LimitNode node, Func<Task> work)
+    private static async Task<Cost> MeasureAsync(LimitNode node, Func<Task> work)
     {
         await node.WaitUntilCalmAsync();
         var (began, seconds) = (Stopwatch.GetTimestamp(), node.ProcessorSeconds());
@@ -66,5 +72,5 @@ internal static class LimitsProfile
             node.Bystanders.LatenessSince(arrived)[^1]);
     }
 
-    private sealed record Figures(double Seconds, double Megabytes, long LateMs);
+    private sealed record Cost(double Seconds, double Megabytes, long LateMs);
 }

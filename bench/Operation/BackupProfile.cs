@@ -61,6 +61,8 @@ internal static class BackupProfile
         if (late.Length != runs)
             throw new InvalidOperationException($"{late.Length} callbacks arrived for {runs} tasks.");
         var most = late[(runs * 99 / 100) - 1];
+        Figures.NoteLateness(backups is null ? "without backups" : "with backups", late);
+        Figures.Note(backups is null ? "peak without backups" : "peak with backups", peak, Unit.Megabytes);
         var kind = backups is null ? "without backups" : string.Create(
             CultureInfo.InvariantCulture,
             $"with backups of {backups.EnumerateFiles("*.gz").Max(static file => file.Length) / 1e6:0.0} MB during "

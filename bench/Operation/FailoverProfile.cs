@@ -66,6 +66,7 @@ internal static class FailoverProfile
         using var server = ServerProcess.Daemons(1, binary)[0];
         var took = await server.RestartAsync("TERM");
         await Task.Delay(SettleTime, TimeProvider.System);
+        Figures.Note("ready after the start", took.TotalMilliseconds, Unit.Milliseconds);
         Console.WriteLine($"ready {took.TotalMilliseconds:0} ms after the start; "
             + $"memory when idle: {new ServerFigures(server).ResidentMegabytes():0} MB");
     }
@@ -101,6 +102,10 @@ internal static class FailoverProfile
 
     private static void Report(string title, List<Round> rounds)
     {
+        var slowestMs = rounds.Select(static round => round.CreateMs.Max()).Median();
+        var latestMs = rounds.Select(static round => round.LateMs[^1]).Median();
+        Figures.Note($"{title}, the slowest create", slowestMs, Unit.Milliseconds);
+        Figures.Note($"{title}, the latest run", latestMs, Unit.Milliseconds);
         Console.WriteLine($"""
             {title}: {rounds.Sum(round => round.Elections)} elections
               creates: {rounds.Sum(round => round.CreateMs.Length):N0}, {rounds.Sum(round => round.Failed)} failed

@@ -27,11 +27,18 @@ internal static class HistoryProfile
         {
             await CompareAsync(
                 options.Server, turns, BurstAsync,
-                "creates a second", "runs a second", "µs of processor time a run", "MB", "s until the last row");
+                ("creates a second", Unit.PerSecond), ("runs a second", Unit.PerSecond),
+                ("µs of processor time a run", Unit.Microseconds), ("MB", Unit.Megabytes),
+                ("s until the last row", Unit.Seconds));
         }
 
         if (only is 0 or 2)
-            await CompareAsync(options.Server, turns, SteadyAsync, "ms late at p50", "ms late at p99", "MB");
+        {
+            await CompareAsync(
+                options.Server, turns, SteadyAsync,
+                ("ms late at p50", Unit.Milliseconds), ("ms late at p99", Unit.Milliseconds), ("MB", Unit.Megabytes));
+        }
+
         if (only is 0 or 3)
             await HistorySearches.RunAsync(options.Number("--rows", 10_000_000));
         if (only is 0 or 4)
@@ -40,7 +47,8 @@ internal static class HistoryProfile
     }
 
     private static async Task CompareAsync(
-        string? binary, int turns, Func<ServerProcess, bool, Task<double[]>> measure, params string[] names)
+        string? binary, int turns, Func<ServerProcess, bool, Task<double[]>> measure,
+        params (string Name, Unit Unit)[] names)
     {
         List<double[]> with = [], without = [];
         for (var run = 0; run < 2 * turns; run++)
@@ -51,9 +59,10 @@ internal static class HistoryProfile
             (hasHistory ? with : without).Add(await measure(server, hasHistory));
         }
 
-        foreach (var (index, name) in names.Index())
+        foreach (var (index, (name, unit)) in names.Index())
         {
             var (on, off) = (with.ConvertAll(one => one[index]), without.ConvertAll(one => one[index]));
+            Figures.Note(name, on.Median(), unit);
             var ratio = on.Zip(off, static (one, other) => one / other).Median();
             Print(
                 $"{name}: {on.Median():N1} with the history, {off.Median():N1} without; ratio in a turn {ratio:0.00}");

@@ -81,6 +81,8 @@ internal static class ScaleProfile
         var last = await load.RunAsync(tenth, i => inAMonth + i % 86_400);
         Say($"created: {(tasks - sample) / (first + middle + last):N0} per second, 1000 per request; "
             + $"the first tenth {tenth / first:N0}, the last tenth {tenth / last:N0}");
+        Figures.Note("creates", (tasks - sample) / (first + middle + last), Unit.PerSecond);
+        Figures.Note("log for each create", logPerTask, Unit.Bytes);
         Say($"memory after the creates: {figures.ResidentMegabytes():0} MB");
         await Task.Delay(Idle, TimeProvider.System);
         Say($"memory after {Idle.TotalSeconds:0} s: {figures.ResidentMegabytes():0} MB");
@@ -93,6 +95,8 @@ internal static class ScaleProfile
         foreach (var signal in new[] { "TERM", "KILL" })
         {
             var took = await server.RestartAsync(signal);
+            Figures.Note($"ready after SIG{signal}", took.TotalSeconds, Unit.Seconds);
+            Figures.Note($"memory after SIG{signal}", figures.ResidentMegabytes(), Unit.Megabytes);
             Say($"restarted after SIG{signal}: ready after {took.TotalSeconds:0.00} s, "
                 + $"{figures.ProcessorSeconds():0.00} s of processor time, memory {figures.ResidentMegabytes():0} MB");
         }
@@ -141,6 +145,8 @@ internal static class ScaleProfile
             var took = TimeProvider.System.GetElapsedTime(start).TotalSeconds;
             Say($"{tasks:N0} due in {span}: all after {took:0.0} s, {Lateness(sink)}");
             var processor = figures.ProcessorSeconds() - processorBefore;
+            Figures.Note($"due in {span}, all are sent", took, Unit.Seconds);
+            Figures.Note($"due in {span}, processor", processor * 1e6 / tasks, Unit.Microseconds);
             Say($"{processor * 1e6 / tasks:0} µs of processor time per run");
             probe.RequireSuccess();
             Say($"creates in the meantime: {Percentiles(probe.Samples)}; memory: {figures.ResidentMegabytes():0} MB");
@@ -167,6 +173,7 @@ internal static class ScaleProfile
                 milliseconds[round] = TimeProvider.System.GetElapsedTime(start).TotalMilliseconds;
             }
 
+            Figures.Note(call, milliseconds.Median(), Unit.Milliseconds);
             Say($"{call}: p50 {milliseconds.Median():0.0} ms, max {milliseconds.Max():0.0} ms");
         }
     }
@@ -210,6 +217,7 @@ internal static class ScaleProfile
             // Deleting the older snapshot and the log is a part of the work.
             await Task.Delay(CleanUpTime, TimeProvider.System);
             probe.RequireSuccess();
+            Figures.Note("a snapshot", seconds, Unit.Seconds);
             Say($"snapshot: {seconds:0.0} s, {figures.SnapshotMegabytes():0} MB; "
                 + $"creates in the meantime: {Percentiles(probe.Samples)}; without: {Percentiles(without)}");
         }

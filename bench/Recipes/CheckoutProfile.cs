@@ -65,9 +65,12 @@ internal sealed class CheckoutProfile(string database, bool isJob)
 
         var seconds = (TimeProvider.System.GetUtcNow() - due).TotalSeconds;
         var failed = (await Task.WhenAll(checkouts)).Count(static isOk => !isOk);
+        var story = $"{(isJob ? "job" : "plain handler")}, database {(isDown ? "down" : "up")}";
+        Figures.Note($"{story}, calls", _calls, Unit.Number);
+        Figures.Note($"{story}, failed checkouts", failed, Unit.Number);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{(isJob ? "job" : "plain handler")}, database {(isDown ? "down" : "up")}: {_calls} calls in "
+            $"{story}: {_calls} calls in "
             + $"{seconds:F1} s, at most {_mostWorking} at once; {failed} of {checkouts.Count} checkouts failed"));
         await shop.StopAsync();
     }

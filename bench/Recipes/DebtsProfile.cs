@@ -35,6 +35,8 @@ internal static class DebtsProfile
         Print("processor time for a run, in µs", static cost => cost.RunSeconds * 1e6);
         Print("seconds until all have succeeded", static cost => cost.Seconds);
         Print("memory, in MB", static cost => cost.Megabytes);
+        Figures.Note("a watched run", Median(static pair => pair.Watched.RunSeconds * 1e6), Unit.Microseconds);
+        Figures.Note("memory of watched tasks", Median(static pair => pair.Watched.Megabytes), Unit.Megabytes);
         await BecomeOutstandingAsync(options.Server, tasks, options.Number("--rate", 200));
         return 0;
 
@@ -83,6 +85,7 @@ internal static class DebtsProfile
             var took = TimeProvider.System.GetElapsedTime(start);
             await others.WaitForAsync(runsBefore + 1, Calm);
             var late = others.LatenessSince(runsBefore);
+            Figures.NoteLateness($"{phase}, other runs", late);
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"  {phase} ({took.TotalSeconds:0.0} s): lateness of {late.Length:N0} other runs in ms: "

@@ -96,7 +96,7 @@ internal sealed class GatewayProfile(ServerProcess[] servers, HttpClient client,
 
         var right = service.Requests.GroupBy(static one => one.Name!.Split('/')[1]).Count(
             static item => item.MaxBy(static one => one.WorkEndMs).Name!.EndsWith("/end", StringComparison.Ordinal));
-        return [new("items that end with the later price, %", 100.0 * right / items), .. figures];
+        return [new("items that end with the later price, %", 100.0 * right / items) { Unit = Unit.Share }, .. figures];
 
         Task CreateAsync(string step, decimal due) => new TaskLoad(client, nginx.Url).SendAsync(
             items, batchSize: 1000, (batch, item) => batch.Append(CultureInfo.InvariantCulture, $$$"""

@@ -63,6 +63,7 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
         foreach (var times in (int[])[mostTimes / 4, mostTimes / 2, mostTimes])
         {
             var gaps = await MeasureGapsAsync(times);
+            Figures.Note($"{times} times catch up", gaps.Sum() / 1000, Unit.Seconds);
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"  {times:N0} times catch up in {gaps.Sum() / 1000:0.00} s; gaps in ms: "
@@ -126,6 +127,7 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
 
             if (round > 0)
             {
+                Figures.Note($"a backfill of {days} days", Stopwatch.GetElapsedTime(began).TotalSeconds, Unit.Seconds);
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
                     $"  a backfill of {days:N0} days through {Steps} steps: "

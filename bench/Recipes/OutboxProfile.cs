@@ -29,6 +29,8 @@ internal static class OutboxProfile
             for (var turn = 0; turn < options.Number("--turns", 3); turn++)
                 rates.Add(await DrainAsync(db, server, $"backlog/{turn}/", rows));
             var waits = await WaitsAsync(db, server);
+            Figures.Note($"{kind}, a backlog", rates.Median(), Unit.PerSecond);
+            Figures.Note($"{kind}, a single row", waits[Commits / 2], Unit.Milliseconds);
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{kind}: {rates.Median():N0} rows a second; from the commit to xcron's "

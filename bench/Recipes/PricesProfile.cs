@@ -71,7 +71,10 @@ internal sealed class PricesProfile(ServerProcess[] servers, HttpClient client, 
             .Select((atMs, i) => atMs - dueMs - (1000.0 * i / OthersPerSecond));
         return
         [
-            new("share of the rate that the queue allows", leastMs / (service.EndsMs.Max() - dueMs)),
+            new("share of the rate that the queue allows", leastMs / (service.EndsMs.Max() - dueMs))
+            {
+                Unit = Unit.Share,
+            },
             new("the latest run of another service, s", lateMs.Max() / 1000),
         ];
     }

@@ -47,7 +47,14 @@ internal static class BurstProfile
 
         Print($"{tasks:N0} runs due in the same second, medians of {turns} turns:");
         foreach (var measured in cases)
-            Print($"  {measured}: {Burst.MedianOf(measured.Bursts)}");
+        {
+            var median = Burst.MedianOf(measured.Bursts);
+            Figures.Note($"{measured.Nodes} nodes, rate", median.PerSecond, Unit.PerSecond);
+            Figures.Note($"{measured.Nodes} nodes, processor", median.Microseconds, Unit.Microseconds);
+            Figures.Note($"{measured.Nodes} nodes, the first callback", median.FirstMs, Unit.Milliseconds);
+            Print($"  {measured}: {median}");
+        }
+
         return 0;
     }
 

@@ -45,7 +45,12 @@ internal static class BystanderProfile
 
         Console.WriteLine(FormattableString.Invariant($"beside {tasks:N0} runs ({kind}), medians of the turns:"));
         foreach (var measured in cases)
+        {
+            var mostMs = measured.Turns.Select(static turn => turn.MostMs).Median();
+            Figures.Note($"{measured.Nodes} nodes, 99 %", mostMs, Unit.Milliseconds);
             Console.WriteLine($"  {measured}");
+        }
+
         return 0;
     }
 

@@ -69,6 +69,9 @@ internal sealed class JobsProfile(HttpClient client, ServerFigures figures, Call
         var took = TimeProvider.System.GetElapsedTime(start);
         var cores = (figures.ProcessorSeconds() - processorBefore) / took.TotalSeconds;
         var late = others.LatenessSince(runsBefore);
+        Figures.Note($"{phase}, cores", cores, Unit.Number);
+        Figures.Note($"{phase}, memory", figures.ResidentMegabytes(), Unit.Megabytes);
+        Figures.NoteLateness($"{phase}, other runs", late);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"  {phase} ({took.TotalSeconds:0.0} s): {cores:0.00} cores, {figures.ResidentMegabytes():0} MB; "

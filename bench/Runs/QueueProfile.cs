@@ -59,6 +59,8 @@ internal static class QueueProfile
         var processor = (figures[1].ProcessorSeconds() - processorBefore[1])
             / (figures[0].ProcessorSeconds() - processorBefore[0]);
         ratios.Sort();
+        Figures.Note("time in queues, times that without", ratios.Median(), Unit.Number);
+        Figures.Note("memory in queues", figures[1].ResidentMegabytes(), Unit.Megabytes);
         Console.WriteLine($"{ratios.Count} times {DueAtOnce:N0} runs at once. In queues, they take "
             + $"{ratios[ratios.Count / 2]:P1} of the time (median; the middle half is {ratios[ratios.Count / 4]:P1} to "
             + $"{ratios[3 * ratios.Count / 4]:P1}) and {processor:P1} of the processor time");

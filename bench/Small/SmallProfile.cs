@@ -133,6 +133,9 @@ internal sealed class SmallProfile(int nightlyTasks, TimeSpan idleTime)
         {
             foreach (var program in figure.GroupBy(static result => result.Program, static result => result.Value))
             {
+                var unit = figure.Key.Contains(" MB", StringComparison.Ordinal) ? Unit.Megabytes : Unit.Number;
+                if (program.Key != "etcd")
+                    Figures.Note(figure.Key, program.Median(), unit);
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture, $"  {figure.Key,-32} {program.Median(),7:F2}  {program.Key}"));
             }
