@@ -43,13 +43,14 @@ def create_tables() -> None:
       first_month TEXT NOT NULL, removed INT NOT NULL DEFAULT 0,
       version INT NOT NULL DEFAULT 1, sent_version INT NOT NULL DEFAULT 0)""")
     sql("CREATE TABLE IF NOT EXISTS invoices (customer INT, month TEXT, PRIMARY KEY (customer, month))")
+    sql("CREATE TABLE IF NOT EXISTS pauses (customer INT NOT NULL, first_month TEXT NOT NULL, resume_month TEXT)")
 
 
-# Your application calls these four functions. Only the last one needs xcron.
+# Your application calls these six functions. Only the last one needs xcron.
 def add(customer: int, day: int, zone: str, first_month: str) -> None:
     """The first month that the customer pays for is a text such as 2030-01."""
     sql("INSERT INTO customers (id, day, zone, first_month) VALUES (?, ?, ?, ?)",
-        customer, day, ZoneInfo(zone).key, f"{datetime.strptime(first_month, '%Y-%m'):%Y-%m}")
+        customer, day, ZoneInfo(zone).key, parse_month(first_month))
 
 
 def edit(customer: int, day: int, zone: str, version: int) -> bool:
@@ -58,13 +59,24 @@ def edit(customer: int, day: int, zone: str, version: int) -> bool:
       WHERE id = ? AND version = ? RETURNING id""", day, ZoneInfo(zone).key, customer, version))
 
 
+def pause(customer: int, first_month: str) -> None:
+    """No month from this one on is billed. The task keeps running: pauseTask would only postpone the invoices."""
+    sql("INSERT INTO pauses (customer, first_month) VALUES (?, ?)", customer, parse_month(first_month))
+
+
+def resume(customer: int, resume_month: str) -> None:
+    """The customer pays again from this month on. The row stays, so that no later run bills the paused months."""
+    sql("UPDATE pauses SET resume_month = ? WHERE customer = ? AND resume_month IS NULL",
+        parse_month(resume_month), customer)
+
+
 def remove(customer: int) -> None:
     """The row stays, so that its task is deleted also after a crash. The final invoice is up to you."""
     sql("UPDATE customers SET removed = 1, version = version + 1 WHERE id = ?", customer)
 
 
 def runs_of(customer: int) -> tuple[str | None, list[Any]]:
-    """Returns the time of the next run, which is None in a pause, and the last runs."""
+    """Returns the time of the next run, which is None after pauseTask, and the last runs."""
     query = urlencode({"name": f"billing/{customer}"})
     return call(f"queryTask?{query}")["next_run_time"], call(f"listRuns?{query}&limit=12")["runs"]
 
@@ -147,11 +159,11 @@ def compare() -> None:
 
 def report_unbilled() -> None:
     """A customer who keeps moving the day could avoid every run."""
-    for row in sql("""SELECT id, zone, first_month, max(month) AS billed FROM customers
-      LEFT JOIN invoices ON customer = id WHERE NOT removed GROUP BY id"""):
-        month = month_after(row["billed"]) if row["billed"] else row["first_month"]
-        if month < month_of(time.time(), row["zone"]):
-            logging.error("Customer %s has no invoice for %s.", row["id"], month)
+    for row in sql("SELECT id, zone FROM customers"):
+        this_month = month_of(time.time(), row["zone"])
+        months = unbilled_months(row["id"], this_month)
+        if months and months[0] < this_month:
+            logging.error("Customer %s has no invoice for %s.", row["id"], months[0])
 
 
 def keep_in_step() -> None:
@@ -169,6 +181,11 @@ def keep_in_step() -> None:
         time.sleep(1)
 
 
+def parse_month(text: str) -> str:
+    """Months are compared as texts, so 2030-1 must become 2030-01."""
+    return f"{datetime.strptime(text, '%Y-%m'):%Y-%m}"
+
+
 def month_of(unix_seconds: float, zone: str) -> str:
     return f"{datetime.fromtimestamp(unix_seconds, ZoneInfo(zone)):%Y-%m}"
 
@@ -178,14 +195,26 @@ def month_after(month: str) -> str:
     return f"{year + number // 12}-{number % 12 + 1:02}"
 
 
-def bill(customer: int, last_month: str) -> None:
-    """Bills each month up to this one that has no invoice. The primary key refuses a second one."""
+def unbilled_months(customer: int, last_month: str) -> list[str]:
+    """Returns the months up to this one that the customer must pay for, and that have no invoice."""
+    billed = {row["month"] for row in sql("SELECT month FROM invoices WHERE customer = ?", customer)}
+    pauses = sql("SELECT first_month, resume_month FROM pauses WHERE customer = ?", customer)
+    months = []
     for row in sql("SELECT first_month FROM customers WHERE id = ? AND NOT removed", customer):
         month = row["first_month"]
         while month <= last_month:
-            # Do your work in the transaction of this statement, and only if it inserts a row.
-            sql("INSERT INTO invoices VALUES (?, ?) ON CONFLICT DO NOTHING", customer, month)
+            paused = any(start <= month and (end is None or month < end) for start, end in pauses)
+            if not paused and month not in billed:
+                months.append(month)
             month = month_after(month)
+    return months
+
+
+def bill(customer: int, last_month: str) -> None:
+    """Two runs at once can find the same month. The primary key refuses the second invoice."""
+    for month in unbilled_months(customer, last_month):
+        # Do your work in the transaction of this statement, and only if it inserts a row.
+        sql("INSERT INTO invoices VALUES (?, ?) ON CONFLICT DO NOTHING", customer, month)
 
 
 class Job(BaseHTTPRequestHandler):

@@ -19,7 +19,7 @@ from zoneinfo import ZoneInfo
 os.environ["WEBHOOK_SECRET"] = "whsec_" + base64.b64encode(secrets.token_bytes(32)).decode()
 
 import customers  # noqa: E402
-from customers import add, call, compare, edit, list_tasks, remove, send_changes, sql  # noqa: E402
+from customers import add, call, compare, edit, list_tasks, pause, remove, resume, send_changes, sql  # noqa: E402
 
 BERLIN, AUCKLAND, LOS_ANGELES = "Europe/Berlin", "Pacific/Auckland", "America/Los_Angeles"
 
@@ -154,6 +154,49 @@ class CustomersTest(unittest.TestCase):
         with self.assertLogs() as logs:
             customers.report_unbilled()
         self.assertIn("2025-01", logs.output[0])
+
+    def test_a_paused_month_is_billed_neither_by_its_own_run_nor_by_a_later_one(self):
+        self.start(5)
+        run(1, "2024-01-05T09:00:00+01:00")
+        pause(1, "2024-02")
+        run(1, "2024-02-05T09:00:00+01:00")
+        self.assertEqual(invoices(), ["2024-01"])
+
+        resume(1, "2024-04")
+        run(1, "2024-03-05T09:00:00+01:00")
+        run(1, "2024-04-05T09:00:00+02:00")
+        self.assertEqual(invoices(), ["2024-01", "2024-04"])
+
+    def test_the_months_around_pauses_are_still_billed(self):
+        self.start(5)
+        add(2, 5, BERLIN, "2024-01")
+        pause(2, "2024-01")
+        pause(1, "2024-02")
+        resume(1, "2024-03")
+        pause(1, "2024-4")
+        resume(1, "2024-6")
+        run(1, "2024-06-05T09:00:00+02:00")
+        self.assertEqual(invoices(), ["2024-01", "2024-03", "2024-06"])
+
+    def test_a_paused_month_is_not_reported(self):
+        self.start(5)
+        pause(1, "2024-01")
+        with mock.patch("logging.error") as error:
+            customers.report_unbilled()
+        error.assert_not_called()
+
+        resume(1, "2024-04")
+        with self.assertLogs() as logs:
+            customers.report_unbilled()
+        self.assertIn("2024-04", logs.output[0])
+
+    def test_a_pause_of_the_task_only_postpones_the_invoices(self):
+        self.start(5)
+        run(1, "2024-01-05T09:00:00+01:00")
+        call("pauseTask", {"name": "billing/1"})
+        call("resumeTask", {"name": "billing/1"})
+        run(1, "2024-03-05T09:00:00+01:00")
+        self.assertEqual(invoices(), ["2024-01", "2024-02", "2024-03"])
 
     def test_an_edit_keeps_the_id_the_pause_and_the_runs(self):
         self.start(5)
