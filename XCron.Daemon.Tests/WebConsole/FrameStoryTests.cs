@@ -59,6 +59,16 @@ internal sealed class FrameStoryTests() : StoryFixture(HttpStatusCode.OK)
     }
 
     [Test]
+    public async Task A_warning_of_the_manual_is_a_box()
+    {
+        await Tab.GoToAsync("/manual/docs/operate/backup.md");
+
+        var box = Tab.Page.Locator("#manual-page blockquote").First;
+        await Expect(box.Locator("strong")).ToHaveTextAsync("Warning:");
+        await Expect(box).Not.ToContainTextAsync(">");
+    }
+
+    [Test]
     public async Task Back_returns_to_the_place_in_the_manual_and_the_language_button_translates_the_page()
     {
         await Tab.GoToAsync("/manual/docs/guides/calls.md");

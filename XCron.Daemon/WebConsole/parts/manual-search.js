@@ -4,6 +4,7 @@ import { anchorOf } from './markdown.js';
 
 const MaxResults = 30;
 const ExcerptLength = 160;
+const Markup = /\]\([^)]*\)|!?\[|```\w*|\*\*|---|^\s*>|[`|]/g;
 
 /** A word in a heading counts as much as this many in the text. */
 const HeadingWeight = 10;
@@ -21,7 +22,7 @@ export function sectionsOf(path, source) {
     if (heading) {
       sections.push({ path, page: sections[0]?.page ?? heading, heading, anchor: anchorOf(heading), body: '' });
     } else if (sections.length > 0) {
-      sections[sections.length - 1].body += ` ${line.replace(/\]\([^)]*\)|!?\[|```\w*|\*\*|---|[`|]/g, '').trim()}`;
+      sections[sections.length - 1].body += ` ${line.replace(Markup, '').trim()}`;
     }
   }
   return sections;

@@ -7,7 +7,7 @@ import { h } from '../core/elements.js';
 
 const Inline = /(`+)(.+?)\1|(!?)\[((?:`[^`]*`|[^[\]`])*)\]\(([^)\s]+)\)|\*\*(.+?)\*\*|\B\*(\w[\w ]*)\*\B|<(http\S+?)>/g;
 const Item = /^(-|\d+\.) /;
-const BlockStart = /^(```|#+ |\||- |1\. |$)/;
+const BlockStart = /^(```|#+ |\||>|- |1\. |$)/;
 
 /** @param {string} source @param {Resolve} resolve @returns {Content[]} */
 export function drawMarkdown(source, resolve) {
@@ -29,6 +29,9 @@ export function drawMarkdown(source, resolve) {
       lines.shift();
     } else if (first.startsWith('|')) {
       blocks.push(drawTable(take(line => line.startsWith('|')), inline));
+    } else if (first.startsWith('>')) {
+      const quoted = take(line => line.startsWith('>')).map(line => line.replace(/^> ?/, ''));
+      blocks.push(h('blockquote', {}, drawMarkdown(quoted.join('\n'), resolve)));
     } else if (Item.test(first)) {
       const items = take(line => Item.test(line) || /^( |$)/.test(line)).join('\n').split(/^(?:-|\d+\.) /m).slice(1);
       const indent = first.startsWith('-') ? /^ {2}/gm : /^ {3}/gm;
