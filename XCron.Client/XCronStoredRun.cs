@@ -155,7 +155,7 @@ public enum XCronWork
     /// <summary>The run has succeeded.</summary>
     Done,
 
-    /// <summary>The service answered each attempt that reached it with a failure. It may have done a part.</summary>
+    /// <summary>The service answered each attempt that reached it with a failure. It may have done some work.</summary>
     Failed,
 
     /// <summary>No attempt can have reached the service.</summary>

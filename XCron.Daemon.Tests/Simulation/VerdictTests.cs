@@ -110,7 +110,7 @@ internal sealed class VerdictTests
         Assert.That(VerdictOf(cluster.Leader).Problems, Is.EqualTo(1));
         Assert.That(
             AlertMessage.Compose(cluster.Leader.Process.State.Alerts, 0, new())!.Lines.Single().Text,
-            Does.StartWith("It serves only its loopback"));
+            Does.Contain("stops accepting calls from other machines"));
 
         keyless.Process.Scheduler.Reload(keyed);
         cluster.GoOn(40_000);

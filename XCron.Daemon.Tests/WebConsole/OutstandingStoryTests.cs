@@ -89,7 +89,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
 
         await Tab.GoToAsync($"/tasks/{id}?at=1735689600");
         await Expect(steps).ToHaveTextAsync(["failed", "not started"]);
-        await Expect(Tab.Page.Locator(".chosen")).ToContainTextAsync("It may have done a part of the work.");
+        await Expect(Tab.Page.Locator(".chosen")).ToContainTextAsync("may have partially processed this run.");
         await Expect(Tab.Page.Locator("#runs [aria-current] .status")).ToHaveTextAsync("failed");
 
         await Tab.GoToAsync($"/tasks/{id}?at=1704067200");

@@ -127,7 +127,7 @@ internal static class RecoverCommand
             + "rejects nodes of the old one.\n",
         RecoverAction.Rejoin =>
             "The data of this node would be moved away. Data that only this node has would be lost to the cluster.\n",
-        RecoverAction.Moved => "This node would count at once, before the cluster has recorded its move.\n" + MoveRisk,
+        RecoverAction.Moved => "This node would vote at once, before the cluster has recorded its move.\n" + MoveRisk,
         _ => throw new UnreachableException($"No action: {action}."),
     };
 

@@ -29,7 +29,7 @@ internal static class BackfillMessages
         var left = backfill.Total - backfill.Done;
         var title = new Wording($"The backfill of {name} has stopped", $"{name} 的补跑已停止");
         var rest = new Wording(
-            $"{left} of {InWords.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} yet to pass "
+            $"{left} of {InWords.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} not finished "
                 + "all steps.",
             $"共 {backfill.Total} 次执行，还有 {left} 次没有完成全部步骤。");
         if (backfill.Run is { } failed)

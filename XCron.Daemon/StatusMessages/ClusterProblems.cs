@@ -417,8 +417,9 @@ internal static class ClusterProblems
         ? Say(
                 $"Node {found.Name} has no API keys, but other nodes do", $"节点 {found.Name} 没有 API 密钥，而其他节点有",
                 new(
-                    "It serves only its loopback, at the latest five minutes after the others got their keys.",
-                    "最迟在其他节点启用密钥五分钟后，它只为回环地址提供服务。"))
+                    "Within five minutes after the others got their keys, it stops accepting calls from other "
+                        + "machines.",
+                    "最迟在其他节点启用密钥五分钟后，它就不再接受其他机器的调用。"))
             .Advise(
                 NextActions.Configure,
                 "Copy [auth] from the configuration of another node. If you are switching keys on, go on with this "

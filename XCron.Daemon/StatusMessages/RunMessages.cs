@@ -199,7 +199,9 @@ internal static class RunMessages
         {
             null => null,
             "not_started" => new("No attempt reached the service.", "请求没有到达服务。"),
-            "failed" => new($"The service may have done a part{detail.English}.", $"服务可能已完成一部分{detail.Chinese}。"),
+            "failed" => new(
+                $"Your service may have partially processed this run{detail.English}.",
+                $"服务可能已完成一部分{detail.Chinese}。"),
             _ => new($"The service may have done the work{detail.English}.", $"服务可能已经做完{detail.Chinese}。"),
         };
     }

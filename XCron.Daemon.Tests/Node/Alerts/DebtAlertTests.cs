@@ -62,7 +62,7 @@ internal sealed class DebtAlertTests : IDisposable
         Assert.That(message.Summary, Is.EqualTo("job is outstanding, job failed"));
         Assert.That(debt.Subject, Does.StartWith("job failed: HTTP 500"));
         Assert.That(debt.Text, Does.StartWith("The run of Fri 15 Jan 17:00:10 (Asia/Tokyo) has failed"));
-        Assert.That(debt.Text, Does.Contain("done a part").And.Contain("ledger is locked"));
+        Assert.That(debt.Text, Does.Contain("partially processed").And.Contain("ledger is locked"));
         Assert.That(debt.Advice, Is.EqualTo($" Next: xcron retry {_world.Calls[0].RunId}"));
         Assert.That(debt.Link, Is.EqualTo($"https://xcron.test/tasks/{id}?at=1800000010"));
         Assert.That(

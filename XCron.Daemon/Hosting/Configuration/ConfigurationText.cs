@@ -60,7 +60,7 @@ internal static class ConfigurationText
            recover --force-new-cluster  if a majority is lost for good: continue with only this node. Other nodes
                                         can then join it. If this node's data is damaged, add --cut-damage
            recover --rejoin             move this node's data away, so that it can join a cluster as a new node
-           recover --moved              if a move waits for a node that is lost: let this node count at once
+           recover --moved              if a move waits for a node that is lost: let this node vote at once
            recover --wait               do nothing until stopped, so that you can run recover in this container
 
          Each OPTION is one of the server, such as --conf FILE.

@@ -34,7 +34,7 @@ internal static class ActionRefusals
 
     public static readonly Wording NothingToDismiss = new(
         "the task has no done_within, follows no task that has it, and has no failed run for this time, so there "
-        + "is nothing to dismiss. Times that such a task has skipped together end together: use until",
+        + "is nothing to dismiss. To dismiss consecutive skipped runs, use until with the last of them",
         "任务没有完成时限，这个时间也没有失败的执行，无需忽略。一起跳过的多次执行只能一起忽略");
 
     public static readonly Wording EarlierRunOpen = new(

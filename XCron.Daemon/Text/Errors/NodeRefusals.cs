@@ -42,9 +42,9 @@ internal static class NodeRefusals
         "该请求是 xcron 的回调，API 只接受带密钥的回调。请配置 [auth] api_keys，并在任务的请求头 X-Api-Key 中提供密钥");
 
     public static readonly Wording KeysMissing = new(
-        "this node has no API keys although other members do, so it serves only its loopback. Copy [auth] from the "
-        + "configuration of another node",
-        "本节点没有 API 密钥，而其他成员有，因此它只为回环地址提供服务。请从其他节点的配置中复制 [auth]");
+        "this node has no API keys although other members do, so it accepts calls only from its own machine. Copy "
+        + "[auth] from the configuration of another node",
+        "本节点没有 API 密钥，而其他成员有，因此它只接受本机的调用。请从其他节点的配置中复制 [auth]");
 
     public static readonly Wording KeysNotCompared = new(
         "this node is starting, and does not know yet whether the other members have API keys. Nothing was written",

@@ -253,7 +253,7 @@ internal static class TaskRefusals
         new("waits for it in turn, in a cycle of needs and @after", "反过来又在等待，形成了循环");
 
     public static readonly Wording OtherCalendar = new(
-        "follows a calendar that it lacks. A run on a day off does not wait for the next working day",
+        "uses a different calendar. So a run on a day off does not wait for the next working day",
         "使用了不同的日历，休息日的执行不会等到下一个工作日");
 
     public static readonly Wording OrderBoth = Wording.Marked(

@@ -101,7 +101,7 @@ export const english = {
 
   work: {
     done: 'The work was done.',
-    failed: 'The service reported a failure. It may have done a part of the work.',
+    failed: 'The service reported a failure. It may have partially processed this run.',
     unknown: 'The service may have done the work, or a part of it.',
     not_started: 'The work was not started: nothing reached the service.',
   },

@@ -40,7 +40,7 @@ public final class XCronStoredRun extends XCronData {
         UNKNOWN,
         /** The run has succeeded. */
         DONE,
-        /** The service answered each attempt that reached it with a failure. It may have done a part. */
+        /** The service answered each attempt that reached it with a failure. It may have done some work. */
         FAILED,
         /** No attempt can have reached the service. */
         NOT_STARTED
