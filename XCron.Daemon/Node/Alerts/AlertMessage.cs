@@ -103,7 +103,7 @@ internal sealed class AlertMessage
     /// <param name="waiters">The tasks in this message that wait for the same run.</param>
     public Message MessageOf(Incident incident, string[]? waiters = null) => incident switch
     {
-        _ when News.UnsteadyOf(incident) is { } news => DetailsOf(incident)!.ToMessage(news),
+        _ when News.FlappingOf(incident) is { } news => DetailsOf(incident)!.ToMessage(news),
         _ when DetailsOf(incident) is { } task => task.ToMessage(News.IsNew(incident), waiters ?? []),
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
         _ when IsOver(incident) => FindingMessages.OfEnd(incident.ToFinding(), _options.Zone),
@@ -170,15 +170,15 @@ internal sealed class AlertMessage
             same.Key is Finding || (same.Key is FamilyNews { IsPeriodic: true } && IsLarge(same)));
         Incident[] byName = [.. Incidents.Except<Incident>(
             isWhole[true].SelectMany(static same => same), ReferenceEqualityComparer.Instance)];
-        var ofSteady = from incident in byName
-                       where incident.IsOfTask() && News.UnsteadyOf(incident) is null
+        var ofStable = from incident in byName
+                       where incident.IsOfTask() && News.FlappingOf(incident) is null
                        from what in _details[incident].Summarize(News.IsNew(incident))
                        group NameOf(incident) by what into same
                        orderby same.Key
                        select AlertMessages.Of(same.Key, [.. same]);
-        var ofUnsteady = from news in byName.Select(News.UnsteadyOf).OfType<UnsteadyNews>()
+        var ofFlapping = from news in byName.Select(News.FlappingOf).OfType<UnsteadyNews>()
                          group NameOf(news.Incident) by news.Trend into same
-                         select UnsteadyMessages.Title(same.Key, [.. same]);
+                         select FlappingMessages.Title(same.Key, [.. same]);
         Wording[] others =
         [
             .. from same in isWhole[true] select same.Key is Finding found
@@ -189,14 +189,14 @@ internal sealed class AlertMessage
         var titles = others.Take(MaxNamedOthers);
         if (others.Length > MaxNamedOthers)
             titles = titles.Append(AlertMessages.More(others.Length - MaxNamedOthers));
-        return AlertMessages.Summary(ofSteady.Concat(ofUnsteady), titles);
+        return AlertMessages.Summary(ofStable.Concat(ofFlapping), titles);
 
         static Wording NameOf(Incident incident) => AlertMessages.Task(incident.Name, incident.Subject);
     }
 
     /// <summary>Equal for the open incidents that one run causes. Any other incident gets a key of its own.</summary>
     private object RunKeyOf(Incident incident) =>
-        !IsOver(incident) && News.UnsteadyOf(incident) is null && DetailsOf(incident)?.Run is { } run
+        !IsOver(incident) && News.FlappingOf(incident) is null && DetailsOf(incident)?.Run is { } run
             ? (run.TaskId, run.Name, run.ScheduledTime.UnixMs)
             : new object();
 

@@ -10,20 +10,20 @@ namespace XCron.Daemon.Node.Alerts;
 /// <param name="Incidents">Those that have such events, the most important first.</param>
 /// <param name="All">Also those of earlier messages. Families are found among all of them, because it takes several
 /// names, such as order/abc/cancel and order/xyz/cancel, to show which part is an id.</param>
-/// <param name="Unsteady">By the id of the task. It takes the place of the events of that task's failure.</param>
+/// <param name="Flapping">By the id of the task. It takes the place of the events of that task's failure.</param>
 /// <param name="Received">The last event that the address has received. Null for a new address.</param>
 /// <param name="UpTo">The last event that it has received once it has this news.</param>
 internal sealed record AlertNews(
-    Incident[] Incidents, Incident[] All, Dictionary<ulong, UnsteadyNews> Unsteady, long? Received, long UpTo)
+    Incident[] Incidents, Incident[] All, Dictionary<ulong, UnsteadyNews> Flapping, long? Received, long UpTo)
 {
     /// <summary>A new address receives all open incidents.</summary>
-    public static AlertNews Of(Incident[] all, long? received, long upTo, IEnumerable<UnsteadyNews> unsteady)
+    public static AlertNews Of(Incident[] all, long? received, long upTo, IEnumerable<UnsteadyNews> flapping)
     {
-        var news = new AlertNews([], all, unsteady.ToDictionary(static one => one.Incident.Subject), received, upTo);
+        var news = new AlertNews([], all, flapping.ToDictionary(static one => one.Incident.Subject), received, upTo);
         var events = all
             .Where(incident => received is null ? incident.Closed == 0 : incident.LastNews() > received)
-            .Where(incident => news.UnsteadyOf(incident) is null)
-            .Concat(news.Unsteady.Values.Select(static one => one.Incident));
+            .Where(incident => news.FlappingOf(incident) is null)
+            .Concat(news.Flapping.Values.Select(static one => one.Incident));
 
         // Long lists are cut, so the most important come first, and false sorts before true. Open incidents precede
         // ended ones. Within each: nodes, outstanding times, failures, and last the failures of tasks that have no due
@@ -34,11 +34,11 @@ internal sealed record AlertNews(
     }
 
     /// <summary>The incidents that are a reason to send a message. The others are only taken along.</summary>
-    public Incident[] FindUrgent() => Array.FindAll(Incidents, one => UnsteadyOf(one) is not { IsHeld: true });
+    public Incident[] FindUrgent() => Array.FindAll(Incidents, one => FlappingOf(one) is not { IsHeld: true });
 
     /// <summary>Whether the address has not heard of the incident yet.</summary>
     public bool IsNew(Incident incident) => incident.Opened > (Received ?? 0);
 
-    public UnsteadyNews? UnsteadyOf(Incident incident) =>
-        incident.Kind == IncidentKind.TaskFailing ? Unsteady.GetValueOrDefault(incident.Subject) : null;
+    public UnsteadyNews? FlappingOf(Incident incident) =>
+        incident.Kind == IncidentKind.TaskFailing ? Flapping.GetValueOrDefault(incident.Subject) : null;
 }

@@ -44,7 +44,7 @@ internal sealed class Notifier(
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
     private readonly FamilyPauses _families = new(tasks, time);
-    private readonly UnsteadyTasks _unsteady = new(tasks, to.Tasks, options, time);
+    private readonly UnsteadyTasks _flapping = new(tasks, to.Tasks, options, time);
     private bool _isSender;
 
     // When this node first saw news that waits for a message. Null if none waits.
@@ -99,7 +99,7 @@ internal sealed class Notifier(
         if (!_isSender && IsForPeople)
         {
             _families.Recall(IncidentsOf(state), state, to.Hash);
-            _unsteady.Recall(state, to.Hash);
+            _flapping.Recall(state, to.Hash);
         }
 
         _isSender = true;
@@ -139,7 +139,7 @@ internal sealed class Notifier(
     {
         var incidents = IncidentsOf(state);
         var received = state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
-        return AlertNews.Of(incidents, received, state.News, IsForPeople ? _unsteady.Review(incidents, received) : []);
+        return AlertNews.Of(incidents, received, state.News, IsForPeople ? _flapping.Review(incidents, received) : []);
     }
 
     /// <summary>
@@ -226,14 +226,14 @@ internal sealed class Notifier(
     }
 
     /// <summary>
-    /// The time makes the id unique if clusters share an address, because each counts from 1. That a task has settled
+    /// The time makes the id unique if clusters share an address, because each counts from 1. That a task is stable
     /// is no event of the state, so such a message can have the same number as the one before it.
     /// </summary>
     private static string IdOf(AlertMessage message)
     {
         var id = $"alert-{message.News.Incidents[0].BeganMs}-{message.News.UpTo}";
-        var settled = message.News.Unsteady.Values.FirstOrDefault(static news => news.Trend != Trend.ComesAndGoes);
-        return settled is null ? id : $"{id}-{settled.Incident.Subject}";
+        var stable = message.News.Flapping.Values.FirstOrDefault(static news => news.Trend != Trend.Flapping);
+        return stable is null ? id : $"{id}-{stable.Incident.Subject}";
     }
 
     /// <summary>Whether the address has read the message and said no. Some products do that with HTTP 200.</summary>
@@ -263,7 +263,7 @@ internal sealed class Notifier(
             if (IsForPeople)
             {
                 _families.NoteSent(message.News);
-                _unsteady.NoteSent(message.News);
+                _flapping.NoteSent(message.News);
             }
         }
         else

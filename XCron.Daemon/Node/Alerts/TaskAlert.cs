@@ -118,14 +118,14 @@ internal sealed class TaskAlert
         return run! with { Body = Wording.Sentences(run.BodyWithAnswer, total), Answer = null };
     }
 
-    /// <summary>The words for a task whose failure comes and goes, or has stopped doing so.</summary>
+    /// <summary>The words for a task that is flapping, or has become stable.</summary>
     public Message ToMessage(UnsteadyNews news)
     {
-        var title = UnsteadyMessages.Title(news.Trend, [Label]);
-        var lastRuns = UnsteadyMessages.LastRuns(news.Trend, news.Runs, news.Failures);
+        var title = FlappingMessages.Title(news.Trend, [Label]);
+        var lastRuns = FlappingMessages.LastRuns(news.Trend, news.Runs, news.Failures);
         if (IsOver)
         {
-            var latest = news.Trend == Trend.ComesAndGoes ? UnsteadyMessages.LatestHasSucceeded : null;
+            var latest = news.Trend == Trend.Flapping ? FlappingMessages.LatestHasSucceeded : null;
             return new(title, Wording.Sentences(lastRuns, latest, DescribeUnresolved()));
         }
 

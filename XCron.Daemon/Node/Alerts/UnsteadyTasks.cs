@@ -7,7 +7,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
 
-/// <summary>What a message says about a task whose failure comes and goes, in place of its incident's words.</summary>
+/// <summary>What a message says about a flapping task, in place of its incident's words.</summary>
 /// <param name="Incident">The task's incident. It is made up for a task that succeeds steadily.</param>
 /// <param name="Runs">How many of the last runs the words are about.</param>
 /// <param name="Failures">How many of these have failed.</param>
@@ -21,15 +21,17 @@ internal sealed record UnsteadyNews(Incident Incident, Trend Trend, int Runs, in
 }
 
 /// <summary>
-/// Spares one chat or mail address the changes of tasks whose failure comes and goes (see <see cref="RunPattern"/>).
+/// Spares one chat or mail address the changes of flapping tasks (see <see cref="FlapDetector"/>).
 /// The address is told so once. Further changes are then held until the task has settled, and for at most a day. A held
 /// change stays in the log as not received, so a node that does not know of the quiet sends it as usual. Not
 /// thread-safe.
 /// </summary>
 internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOptions options, TimeProvider time)
 {
-    /// <summary>Beyond this, the patterns that no quiet needs are dropped, and read from the histories again.</summary>
-    private const int MaxPatterns = 4 * IncidentRoom.MaxTasks;
+    /// <summary>
+    /// Beyond this, the detectors that no quiet needs are dropped, and read from the histories again.
+    /// </summary>
+    private const int MaxDetectors = 4 * IncidentRoom.MaxTasks;
 
     /// <summary>Held incidents keep their places in the limited table, where other tasks must find a place.</summary>
     private const int MaxHeld = IncidentRoom.MaxTasks / 2;
@@ -39,15 +41,15 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
     /// <summary>An address that works has received news after this time.</summary>
     private const long DeliveryMs = 60_000;
 
-    private readonly Dictionary<TaskId, RunPattern> _patterns = [];
+    private readonly Dictionary<TaskId, FlapDetector> _detectors = [];
 
-    // The tasks of which the address has last heard that they come and go: when the change that it heard of has
-    // happened, and when the message was sent.
+    // The tasks that were last reported to the address as flapping: when the reported change happened, and
+    // when the message was sent.
     private readonly Dictionary<TaskId, (long ChangedMs, long SentMs)> _told = [];
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Returns the news of unsteady tasks that the address has not received, at most one for a task.</summary>
+    /// <summary>Returns the news of flapping tasks that the address has not received, at most one for a task.</summary>
     /// <param name="all">The incidents for this address.</param>
     /// <param name="received">The last event that the address has received. Null for a new address.</param>
     public List<UnsteadyNews> Review(Incident[] all, long? received)
@@ -55,7 +57,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         if (received is null)
             return [];
 
-        DropSparePatterns();
+        DropSpareDetectors();
         var incidents = all.Where(static incident => incident.Kind == IncidentKind.TaskFailing)
             .ToDictionary(static incident => new TaskId((long)incident.Subject));
         var changed = incidents.Where(one => one.Value.LastNews() > received && !one.Value.Final);
@@ -74,10 +76,10 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
 
     public void NoteSent(AlertNews sent)
     {
-        foreach (var news in sent.Unsteady.Values)
+        foreach (var news in sent.Flapping.Values)
         {
             var id = new TaskId((long)news.Incident.Subject);
-            if (news.Trend == Trend.ComesAndGoes)
+            if (news.Trend == Trend.Flapping)
                 _told[id] = (news.ChangedMs, NowMs);
             else
                 _told.Remove(id);
@@ -91,7 +93,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
     /// </summary>
     public void Recall(AlertState state, ulong address)
     {
-        _patterns.Clear();
+        _detectors.Clear();
         _told.Clear();
         if (state.Addresses.All(known => known.Hash != address))
             return;
@@ -99,33 +101,33 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == address && sent.Error == "")?.SentMs ?? 0;
         var doesAddressWork = AlertTurns.LastFailure(address, state) is null;
         var failedRepeatedly = tasks.Failures.Read().CountBy(static run => run.TaskId)
-            .Where(static failures => failures.Value >= RunPattern.BeginningsToBeUnsteady)
+            .Where(static failures => failures.Value >= FlapDetector.BeginningsToFlap)
             .Select(failures => tasks.Find(new TaskId(failures.Key)));
         foreach (var task in failedRepeatedly.OfType<TaskRecord>().Where(MayBeQuiet))
         {
-            // The history may not reach back to the last message. But an address that works has also been told of a
-            // pattern that was there well before the latest run.
+            // The history may not reach back to the last message. But an address that works has also been told of
+            // flapping that began well before the latest run.
             var deliveredMs = doesAddressWork ? (task.LastRun?.EndMs ?? 0) - DeliveryMs : 0;
-            var pattern = RunPattern.At(Math.Max(sentMs, deliveredMs), task);
+            var detector = FlapDetector.At(Math.Max(sentMs, deliveredMs), task);
 
-            // The failure may have begun to come and go before the history begins. Then a last word is still owed.
-            var mayBeOlder = pattern.DependsOnEarlierRuns && new RecordAccount(task).ForgottenUntilMs != 0;
-            if (!pattern.ComesAndGoes && !mayBeOlder)
+            // The flapping may have started before the history begins. Its end must then still be reported.
+            var mayBeOlder = detector.DependsOnEarlierRuns && new RecordAccount(task).ForgottenUntilMs != 0;
+            if (!detector.IsFlapping && !mayBeOlder)
                 continue;
-            _patterns[task.Id] = pattern;
-            _told[task.Id] = (Math.Min(sentMs, pattern.ChangedMs), sentMs);
+            _detectors[task.Id] = detector;
+            _told[task.Id] = (Math.Min(sentMs, detector.ChangedMs), sentMs);
         }
     }
 
     /// <summary>The address may have received the real end long ago, and the state has then forgotten it.</summary>
-    private static Incident MakeUpEnd(TaskRecord task, RunPattern pattern, long received) => new()
+    private static Incident MakeUpEnd(TaskRecord task, FlapDetector detector, long received) => new()
     {
         Kind = IncidentKind.TaskFailing,
         Subject = (ulong)task.Id.Value,
         Name = task.Definition.Name,
         Closed = received,
-        BeganMs = pattern.ChangedMs,
-        EndedMs = pattern.LastEndMs,
+        BeganMs = detector.ChangedMs,
+        EndedMs = detector.LastEndMs,
     };
 
     /// <summary>
@@ -143,51 +145,51 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
     /// <summary>Null if there is nothing to say, or if the usual words of the incident apply.</summary>
     private UnsteadyNews? NewsOf(TaskRecord task, Incident? incident, long received)
     {
-        if (!_patterns.TryGetValue(task.Id, out var pattern))
+        if (!_detectors.TryGetValue(task.Id, out var detector))
         {
-            pattern = new RunPattern();
-            _patterns[task.Id] = pattern;
+            detector = new FlapDetector();
+            _detectors[task.Id] = detector;
         }
 
-        pattern.Follow(task);
-        if (pattern.IsSettled)
-            return _told.ContainsKey(task.Id) ? NewsOfSettled(task, pattern, incident, received) : null;
+        detector.Follow(task);
+        if (detector.IsStable)
+            return _told.ContainsKey(task.Id) ? NewsOfStable(task, detector, incident, received) : null;
         if (incident is null || incident.LastNews() <= received || incident.Dismissed)
             return null;
-        if (!pattern.ComesAndGoes)
+        if (!detector.IsFlapping)
         {
-            // The usual words for this change become the last word.
+            // The normal message about this change also ends the flapping.
             _told.Remove(task.Id);
             return null;
         }
 
-        return new(incident, Trend.ComesAndGoes, pattern.Runs, pattern.Failures)
+        return new(incident, Trend.Flapping, detector.Runs, detector.Failures)
         {
-            ChangedMs = pattern.ChangedMs,
-            IsHeld = IsQuiet(task.Id, pattern),
+            ChangedMs = detector.ChangedMs,
+            IsHeld = IsQuiet(task.Id, detector),
         };
     }
 
-    private UnsteadyNews? NewsOfSettled(TaskRecord task, RunPattern pattern, Incident? incident, long received)
+    private UnsteadyNews? NewsOfStable(TaskRecord task, FlapDetector detector, Incident? incident, long received)
     {
-        if (pattern.IsFailing && incident is { Closed: 0 })
-            return new(incident, Trend.Fails, pattern.Streak, Failures: pattern.Streak);
-        if (!pattern.IsFailing && !task.HasFailed)
-            return new(MakeUpEnd(task, pattern, received), Trend.Succeeds, pattern.Streak, Failures: 0);
+        if (detector.IsFailing && incident is { Closed: 0 })
+            return new(incident, Trend.Fails, detector.Streak, Failures: detector.Streak);
+        if (!detector.IsFailing && !task.HasFailed)
+            return new(MakeUpEnd(task, detector, received), Trend.Succeeds, detector.Streak, Failures: 0);
 
-        // The pattern does not describe the task, as after a dismissal. The incident has the truth.
+        // The detector is outdated, as after a dismissal. The incident is up to date.
         _told.Remove(task.Id);
         return null;
     }
 
-    private bool IsQuiet(TaskId id, RunPattern pattern)
+    private bool IsQuiet(TaskId id, FlapDetector detector)
     {
         if (!_told.TryGetValue(id, out var told))
             return false;
 
         // Whoever sets remind_after wants to hear of each failure that has lasted so long.
-        var failingUntold = TimeSpan.FromMilliseconds(NowMs - Math.Max(pattern.ChangedMs, told.SentMs));
-        if (pattern.IsFailing && options.RemindAfter != TimeSpan.Zero && failingUntold >= options.RemindAfter)
+        var failingUntold = TimeSpan.FromMilliseconds(NowMs - Math.Max(detector.ChangedMs, told.SentMs));
+        if (detector.IsFailing && options.RemindAfter != TimeSpan.Zero && failingUntold >= options.RemindAfter)
             return false;
 
         // A clock that was far ahead must not make the quiet longer.
@@ -195,11 +197,11 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         return ageMs is > -DeliveryMs and < LongestQuietMs;
     }
 
-    private void DropSparePatterns()
+    private void DropSpareDetectors()
     {
-        if (_patterns.Count - _told.Count <= MaxPatterns)
+        if (_detectors.Count - _told.Count <= MaxDetectors)
             return;
-        foreach (var id in _patterns.Keys.Except(_told.Keys).ToArray())
-            _patterns.Remove(id);
+        foreach (var id in _detectors.Keys.Except(_told.Keys).ToArray())
+            _detectors.Remove(id);
     }
 }

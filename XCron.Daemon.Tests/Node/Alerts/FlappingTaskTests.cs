@@ -9,24 +9,24 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Tests.Node.Alerts;
 
 /// <summary>
-/// What people hear about an hourly task whose failure comes and goes. A pattern has a sign for each run: x is a
+/// What people hear about a flapping hourly task. A pattern has a sign for each run: x is a
 /// failure, and a dot is a success.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Parallelizable(ParallelScope.All)]
-internal sealed class UnsteadyTaskTests : IDisposable
+internal sealed class FlappingTaskTests : IDisposable
 {
     private const string Chat = "wecom+https://ops.test/robot";
     private const string Hook = "https://ops.test/hook";
     private const string Once = """ "retry": {"max_attempts": 1} """;
     private const string Failed = "job failed";
     private const string Recovered = "job succeeds again";
-    private const string ComesAndGoes = "job has a failure that comes and goes";
+    private const string IsFlapping = "job has a failure that comes and goes";
     private const string StillFailing = "job is still failing";
     private const string Beginning = "x.x.x";
     private const long HourMs = 3_600_000;
 
-    private static readonly string[] ToldAtBeginning = [Failed, Recovered, Failed, Recovered, ComesAndGoes];
+    private static readonly string[] ToldAtBeginning = [Failed, Recovered, Failed, Recovered, IsFlapping];
 
     private readonly JobWorld _world = new();
     private readonly List<(string Address, string Id, AlertMessage Message)> _heard = [];
@@ -108,7 +108,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
         await ListenAsync(seconds: 6);
         Assert.That(AfterBeginning, Is.Empty, "what comes within ten seconds is told together");
         await ListenAsync(seconds: 12);
-        Assert.That(AfterBeginning, Is.EqualTo([$"other failed, {ComesAndGoes}"]));
+        Assert.That(AfterBeginning, Is.EqualTo([$"other failed, {IsFlapping}"]));
         Assert.That(InChat[^1].Lines[^1].Text, Does.Contain("The latest run has succeeded."));
         await RunAsync(rest);
 
@@ -125,7 +125,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
         Assert.That(AfterBeginning, Is.Empty);
         await RunAsync("x.x.x.");
 
-        Assert.That(AfterBeginning, Is.EqualTo([ComesAndGoes]));
+        Assert.That(AfterBeginning, Is.EqualTo([IsFlapping]));
     }
 
     [Test]
@@ -199,7 +199,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
         Assert.That(AfterBeginning, Is.Empty);
         await RunAsync(new string('.', 30));
 
-        Assert.That(AfterBeginning, Is.EqualTo([ComesAndGoes]));
+        Assert.That(AfterBeginning, Is.EqualTo([IsFlapping]));
     }
 
     [Test]
@@ -222,7 +222,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
 
         await RunAsync($"{Beginning}.xxx");
 
-        Assert.That(AfterBeginning, Is.EqualTo([ComesAndGoes]));
+        Assert.That(AfterBeginning, Is.EqualTo([IsFlapping]));
     }
 
     [Test]
@@ -236,7 +236,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
         await TakeOverAsync();
         await RunAsync("xxxx");
 
-        Assert.That(AfterBeginning, Is.EqualTo([$"other failed, {ComesAndGoes}", StillFailing]));
+        Assert.That(AfterBeginning, Is.EqualTo([$"other failed, {IsFlapping}", StillFailing]));
     }
 
     [Test]
@@ -259,7 +259,7 @@ internal sealed class UnsteadyTaskTests : IDisposable
         Assert.That(InChat[^1].Summary, endsFailing ? Is.AnyOf(Failed, StillFailing) : Does.EndWith(Recovered));
         Assert.That(
             InChat.Count(static message =>
-                message.News.Unsteady.Values.All(static news => news.Trend == Trend.ComesAndGoes)),
+                message.News.Flapping.Values.All(static news => news.Trend == Trend.Flapping)),
             Is.LessThanOrEqualTo(HeardBy(Hook).Count),
             "only a task that has settled sends a message without a change");
     }

@@ -5,35 +5,35 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Follows the results of one task, to see whether its failure comes and goes. That begins when the task has begun to
-/// fail three times in ten runs. It ends when the task has settled: ten runs in a row have succeeded, or five have
+/// Follows the results of one task, to detect flapping. A task is flapping once it has gone from success to failure
+/// three times in ten runs. It is stable again when ten runs in a row have succeeded, or five in a row have
 /// failed. Not thread-safe.
 /// </summary>
-internal sealed class RunPattern
+internal sealed class FlapDetector
 {
-    public const int BeginningsToBeUnsteady = 3;
+    public const int BeginningsToFlap = 3;
 
     private const int Window = 10;
     private const int MaxRowsRead = 4 * Window;
 
-    // Fewer failures than successes settle a task, because lasting trouble is more urgent than an all-clear.
-    private const int FailuresToSettle = 5;
-    private const int SuccessesToSettle = Window;
+    // Fewer failures than successes make a task stable, because lasting trouble is more urgent than an all-clear.
+    private const int FailuresToStabilize = 5;
+    private const int SuccessesToStabilize = Window;
 
     private readonly Queue<(bool HasFailed, bool BeginsFailure)> _lastRuns = new();
 
     // The counters of the task when it was last read. Null until all its runs have been read once.
     private (long Runs, long Failures)? _counted;
     private bool _hasBothResults;
-    private bool _hasSettledWithFullWindow;
+    private bool _wasStableWithFullWindow;
 
-    public bool ComesAndGoes { get; private set; }
+    public bool IsFlapping { get; private set; }
 
-    /// <summary>Whether so many runs in a row have had one result that the failure does not come and go.</summary>
-    public bool IsSettled => Streak >= (IsFailing ? FailuresToSettle : SuccessesToSettle);
+    /// <summary>Whether so many runs in a row have had the same result that the task is not flapping.</summary>
+    public bool IsStable => Streak >= (IsFailing ? FailuresToStabilize : SuccessesToStabilize);
 
-    /// <summary>Whether runs from before the known ones could show that the failure comes and goes.</summary>
-    public bool DependsOnEarlierRuns => _hasBothResults && !IsSettled && !_hasSettledWithFullWindow;
+    /// <summary>Whether runs from before the known ones could show that the task is flapping.</summary>
+    public bool DependsOnEarlierRuns => _hasBothResults && !IsStable && !_wasStableWithFullWindow;
 
     /// <summary>Whether the latest run has failed.</summary>
     public bool IsFailing { get; private set; }
@@ -53,12 +53,12 @@ internal sealed class RunPattern
     /// <summary>How many of <see cref="Runs"/> have failed.</summary>
     public int Failures => _lastRuns.Count(static run => run.HasFailed);
 
-    /// <summary>The pattern that the history of a task shows up to a time.</summary>
-    public static RunPattern At(long timeMs, TaskRecord task)
+    /// <summary>A detector that has read the history of a task up to a time.</summary>
+    public static FlapDetector At(long timeMs, TaskRecord task)
     {
-        var pattern = new RunPattern();
-        pattern.AddAll(pattern.NewRunsOf(task).FindAll(run => run.EndMs <= timeMs));
-        return pattern;
+        var detector = new FlapDetector();
+        detector.AddAll(detector.NewRunsOf(task).FindAll(run => run.EndMs <= timeMs));
+        return detector;
     }
 
     /// <summary>Adds the runs that have ended since the last call.</summary>
@@ -121,11 +121,11 @@ internal sealed class RunPattern
             _lastRuns.Dequeue();
         _lastRuns.Enqueue((hasFailed, beginsFailure));
 
-        if (beginsFailure && _lastRuns.Count(static run => run.BeginsFailure) >= BeginningsToBeUnsteady)
-            ComesAndGoes = true;
-        else if (IsSettled)
-            ComesAndGoes = false;
+        if (beginsFailure && _lastRuns.Count(static run => run.BeginsFailure) >= BeginningsToFlap)
+            IsFlapping = true;
+        else if (IsStable)
+            IsFlapping = false;
         _hasBothResults |= isChange && Runs > 1;
-        _hasSettledWithFullWindow |= IsSettled && Runs == Window;
+        _wasStableWithFullWindow |= IsStable && Runs == Window;
     }
 }

@@ -2,8 +2,8 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.StatusMessages;
 
-/// <summary>What chats and mail say about a task whose failure comes and goes.</summary>
-internal static class UnsteadyMessages
+/// <summary>What chats and mail say about a flapping task.</summary>
+internal static class FlappingMessages
 {
     public static Wording LatestHasSucceeded { get; } = new("The latest run has succeeded.", "最近一次执行已成功。");
 
@@ -12,9 +12,9 @@ internal static class UnsteadyMessages
     {
         Trend.Fails => AlertMessages.Of(TaskNews.StillFailing, tasks),
         Trend.Succeeds => AlertMessages.Of(TaskNews.Recovered, tasks),
-        Trend.ComesAndGoes when tasks is [var only] =>
+        Trend.Flapping when tasks is [var only] =>
             new($"{only.English} has a failure that comes and goes", $"{only.Chinese} 时好时坏"),
-        Trend.ComesAndGoes => new(
+        Trend.Flapping => new(
             $"{tasks[0].English} and {tasks.Length - 1} more have failures that come and go",
             $"{tasks[0].Chinese} 等 {tasks.Length} 个任务时好时坏"),
     };
@@ -23,7 +23,7 @@ internal static class UnsteadyMessages
     {
         Trend.Fails => new($"Its last {runs} runs have failed.", $"最近 {runs} 次执行均已失败。"),
         Trend.Succeeds => new($"Its last {runs} runs have succeeded.", $"最近 {runs} 次执行均已成功。"),
-        Trend.ComesAndGoes => new(
+        Trend.Flapping => new(
             $"{failures} of its last {runs} runs {(failures == 1 ? "has" : "have")} failed. "
                 + "It sends no further message until it has settled, for at most a day.",
             $"最近 {runs} 次执行中有 {failures} 次失败。在它稳定之前不再单独发送消息，最长一天。"),
@@ -33,7 +33,7 @@ internal static class UnsteadyMessages
 /// <summary>What has become of a task that has begun to fail several times.</summary>
 internal enum Trend
 {
-    ComesAndGoes,
+    Flapping,
     Fails,
     Succeeds,
 }
