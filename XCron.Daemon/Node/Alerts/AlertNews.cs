@@ -34,7 +34,7 @@ internal sealed record AlertNews(
     }
 
     /// <summary>The incidents that are a reason to send a message. The others are only taken along.</summary>
-    public Incident[] FindUrgent() => Array.FindAll(Incidents, one => FlappingOf(one) is not { IsHeld: true });
+    public Incident[] FindUrgent() => Array.FindAll(Incidents, one => FlappingOf(one) is not { IsSuppressed: true });
 
     /// <summary>Whether the address has not heard of the incident yet.</summary>
     public bool IsNew(Incident incident) => incident.Opened > (Received ?? 0);

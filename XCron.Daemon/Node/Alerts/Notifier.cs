@@ -44,7 +44,7 @@ internal sealed class Notifier(
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
     private readonly FamilyPauses _families = new(tasks, time);
-    private readonly UnsteadyTasks _flapping = new(tasks, to.Tasks, options, time);
+    private readonly FlapSuppressor _flapping = new(tasks, to.Tasks, options, time);
     private bool _isSender;
 
     // When this node first saw news that waits for a message. Null if none waits.
@@ -181,12 +181,13 @@ internal sealed class Notifier(
 
     /// <summary>
     /// Records events as received that are not for this address, so that the state can forget them. It stops before the
-    /// first event that is only held.
+    /// first event that is only suppressed.
     /// </summary>
-    private async Task SkipAsync(AlertNews held)
+    private async Task SkipAsync(AlertNews suppressed)
     {
-        var last = held.Incidents.Select(static incident => incident.LastNews() - 1).Append(held.UpTo).Min();
-        if (last <= held.Received)
+        var last =
+            suppressed.Incidents.Select(static incident => incident.LastNews() - 1).Append(suppressed.UpTo).Min();
+        if (last <= suppressed.Received)
             return;
         _toSkip ??= (last, time.GetTimestamp());
         var (upTo, since) = _toSkip.Value;

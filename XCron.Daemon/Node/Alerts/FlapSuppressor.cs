@@ -16,27 +16,27 @@ internal sealed record UnsteadyNews(Incident Incident, Trend Trend, int Runs, in
     /// <summary>When the task last began to fail or to succeed.</summary>
     public long ChangedMs { get; init; }
 
-    /// <summary>Whether it is worth no message of its own. A message with other news still takes it along.</summary>
-    public bool IsHeld { get; init; }
+    /// <summary>Whether it triggers no message. A message about something else still includes it.</summary>
+    public bool IsSuppressed { get; init; }
 }
 
 /// <summary>
-/// Spares one chat or mail address the changes of flapping tasks (see <see cref="FlapDetector"/>).
-/// The address is told so once. Further changes are then held until the task has settled, and for at most a day. A held
-/// change stays in the log as not received, so a node that does not know of the quiet sends it as usual. Not
-/// thread-safe.
+/// Suppresses notifications about flapping tasks for one chat or mail address (see <see cref="FlapDetector"/>). The
+/// address is told once that a task is flapping. Further changes are suppressed until the task is stable, for at most
+/// a day. A suppressed change stays in the log as not received, so a node that does not know of the suppression sends
+/// it as usual. Not thread-safe.
 /// </summary>
-internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOptions options, TimeProvider time)
+internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertOptions options, TimeProvider time)
 {
     /// <summary>
-    /// Beyond this, the detectors that no quiet needs are dropped, and read from the histories again.
+    /// Beyond this, the detectors of tasks without suppression are dropped, and rebuilt when needed.
     /// </summary>
     private const int MaxDetectors = 4 * IncidentRoom.MaxTasks;
 
-    /// <summary>Held incidents keep their places in the limited table, where other tasks must find a place.</summary>
-    private const int MaxHeld = IncidentRoom.MaxTasks / 2;
+    /// <summary>Suppressed incidents stay in the limited table, and must leave room for other tasks.</summary>
+    private const int MaxSuppressed = IncidentRoom.MaxTasks / 2;
 
-    private const long LongestQuietMs = 86_400_000;
+    private const long MaxSuppressionMs = 86_400_000;
 
     /// <summary>An address that works has received news after this time.</summary>
     private const long DeliveryMs = 60_000;
@@ -64,14 +64,14 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         List<UnsteadyNews> news = [];
         foreach (var id in changed.Select(static one => one.Key).Union(_told.Keys).Order().ToArray())
         {
-            if (tasks.Find(id) is not { } task || !MayBeQuiet(task))
+            if (tasks.Find(id) is not { } task || !MayBeSuppressed(task))
                 _told.Remove(id);
             else if (NewsOf(task, incidents.GetValueOrDefault(id), received.Value) is { } one)
                 news.Add(one);
         }
 
-        var holdsTooMany = news.Count(static one => one.IsHeld) >= MaxHeld;
-        return holdsTooMany ? news.ConvertAll(static one => one with { IsHeld = false }) : news;
+        var suppressesTooMany = news.Count(static one => one.IsSuppressed) >= MaxSuppressed;
+        return suppressesTooMany ? news.ConvertAll(static one => one with { IsSuppressed = false }) : news;
     }
 
     public void NoteSent(AlertNews sent)
@@ -88,8 +88,8 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
 
     /// <summary>
     /// Works out from the histories what the address was told, when this node becomes its sender. The log keeps only
-    /// the last messages of all addresses. If none of them went to this address, the age of a quiet is unknown. The
-    /// next change of the task is then sent, and begins a new quiet.
+    /// the last messages of all addresses. If none was sent to this address, we cannot tell when suppression started.
+    /// The next change of the task is then sent, and starts it anew.
     /// </summary>
     public void Recall(AlertState state, ulong address)
     {
@@ -103,7 +103,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         var failedRepeatedly = tasks.Failures.Read().CountBy(static run => run.TaskId)
             .Where(static failures => failures.Value >= FlapDetector.BeginningsToFlap)
             .Select(failures => tasks.Find(new TaskId(failures.Key)));
-        foreach (var task in failedRepeatedly.OfType<TaskRecord>().Where(MayBeQuiet))
+        foreach (var task in failedRepeatedly.OfType<TaskRecord>().Where(MayBeSuppressed))
         {
             // The history may not reach back to the last message. But an address that works has also been told of
             // flapping that began well before the latest run.
@@ -134,7 +134,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
     /// A failure that stops something needs a person, because no later run can end it. And no later run makes up for a
     /// run with its own body.
     /// </summary>
-    private bool MayBeQuiet(TaskRecord task)
+    private bool MayBeSuppressed(TaskRecord task)
     {
         var isForAddress = team?.Covers(task.Definition.Name) != false && !TaskIncidents.FailsQuietly(task);
         var hasStopped = task.IsFinished || (task.Phase == TaskPhase.Paused && !task.IsPausedByPerson);
@@ -166,7 +166,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         return new(incident, Trend.Flapping, detector.Runs, detector.Failures)
         {
             ChangedMs = detector.ChangedMs,
-            IsHeld = IsQuiet(task.Id, detector),
+            IsSuppressed = IsSuppressed(task.Id, detector),
         };
     }
 
@@ -182,7 +182,7 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         return null;
     }
 
-    private bool IsQuiet(TaskId id, FlapDetector detector)
+    private bool IsSuppressed(TaskId id, FlapDetector detector)
     {
         if (!_told.TryGetValue(id, out var told))
             return false;
@@ -192,9 +192,9 @@ internal sealed class UnsteadyTasks(ITaskReader tasks, NamePrefix? team, AlertOp
         if (detector.IsFailing && options.RemindAfter != TimeSpan.Zero && failingUntold >= options.RemindAfter)
             return false;
 
-        // A clock that was far ahead must not make the quiet longer.
+        // A clock that was far ahead must not prolong the suppression.
         var ageMs = NowMs - told.ChangedMs;
-        return ageMs is > -DeliveryMs and < LongestQuietMs;
+        return ageMs is > -DeliveryMs and < MaxSuppressionMs;
     }
 
     private void DropSpareDetectors()
