@@ -15,8 +15,8 @@ internal static class ComposedAlerts
             AlertState state, long? received, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
             NamePrefix? team = null)
         {
-            var news = AlertNews.Of([.. state.Incidents], received, state.News, flapping: []);
-            return news.Incidents.Length == 0 ? null : new AlertMessage(news, options, tasks, nowMs, team);
+            var pending = PendingNotifications.Of([.. state.Incidents], received, state.News, flapping: []);
+            return pending.Incidents.Length == 0 ? null : new AlertMessage(pending, options, tasks, nowMs, team);
         }
     }
 }

@@ -223,11 +223,12 @@ internal sealed class OwnBodyTests : IDisposable
     {
         await _world.CreateAsync("job", Every10, Once);
         var seven = await FailAsync(Seven);
-        var news = _world.Tasks.Alerts.News;
+        var notifications = _world.Tasks.Alerts.News;
         var eight = await FailAsync("[8]");
         _failing.Add(Whole);
         await _world.PassAsync(19);
-        Assert.That(_world.Tasks.Alerts.News, Is.EqualTo(news + 2), "merchant 8, and the first of two scheduled runs");
+        Assert.That(
+            _world.Tasks.Alerts.News, Is.EqualTo(notifications + 2), "merchant 8, and the first of two scheduled runs");
 
         _failing.Clear();
         await _world.PassAsync(10);

@@ -19,7 +19,7 @@ internal sealed partial class Chat(CallbackReceiver slack)
     /// <summary>The nodes were off between the pause of the settlement and today.</summary>
     private const string Outage = "xcron was down";
 
-    /// <summary>Without the titles of the messages. Each line begins with its news in bold.</summary>
+    /// <summary>Without the titles of the messages. Each line begins with its title in bold.</summary>
     private IEnumerable<Line> Lines =>
         from message in slack.Callbacks
         where message.Path == Path

@@ -86,7 +86,7 @@ internal sealed class AlertHook
 /// <summary>A message as the address got it.</summary>
 /// <param name="AtMs">When it came.</param>
 /// <param name="Sender">Who sent it.</param>
-/// <param name="UpTo">The last news that it tells.</param>
+/// <param name="UpTo">The last notification that it tells.</param>
 /// <param name="Incidents">What it tells.</param>
 internal sealed record AlertCall(long AtMs, SchedulerProcess Sender, long UpTo, IReadOnlyList<Incident> Incidents)
 {

@@ -13,7 +13,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <param name="quietSinceMs">From then on, the cluster had no faults of its own.</param>
 internal sealed class NeglectChecker(NeglectWorkload workload, AlertHook hook, long quietSinceMs)
 {
-    /// <summary>A problem waits a minute for its incident, and a message waits for further news.</summary>
+    /// <summary>A problem waits a minute for its incident, and a message waits for further notifications.</summary>
     public const long LastsMs = 180_000;
 
     public SimulationReport Judge()

@@ -22,7 +22,7 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
     private const long NameKeptMs = 60_000;
 
     /// <summary>The other members learn within this time that one of them has enough memory again.</summary>
-    private const long MemoryNewsMs = 2000;
+    private const long MemoryNotificationMs = 2000;
 
     /// <summary>A retention can end this much early by the true clock. See also <see cref="IsSweptEarly"/>.</summary>
     private const long ClocksApartMs = 5000;
@@ -144,7 +144,7 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
 
         var fromMs = successesMs.Max() + (story.HasName ? NameKeptMs : 0);
         return fromMs <= answerMs && windows.Any(window =>
-            window.Kind == FaultKind.MemoryFull && window.Touches(fromMs - MemoryNewsMs, answerMs));
+            window.Kind == FaultKind.MemoryFull && window.Touches(fromMs - MemoryNotificationMs, answerMs));
     }
 
     private void CheckDue(TaskStory story, int sent)

@@ -24,7 +24,7 @@ internal sealed class FormerIncidentRoomTests
         {
             if (random.Next(300) == 0)
             {
-                var told = table.LastNews - random.Next(700);
+                var told = table.LastNotification - random.Next(700);
                 deliveries.Record(new RecordAlert { Address = 77, Configured = { 77 }, Told = told });
                 table.RemoveDeliveredEnds();
             }
@@ -34,13 +34,13 @@ internal sealed class FormerIncidentRoomTests
                 if (random.Next(3) == 0)
                     table.Renew(open, nowMs: 1);
                 else if (random.Next(2) == 0)
-                    table.End(open, nowMs: 1, isNews: true);
+                    table.End(open, nowMs: 1, needsNotification: true);
                 else
                     table.Update(new Incident(open) { Final = true });
             }
 
             var delivered = deliveries.ToAny;
-            var reported = table.All.Where(one => one.IsOfTask() && one.LastNews() <= delivered).ToList();
+            var reported = table.All.Where(one => one.IsOfTask() && one.LastNotification() <= delivered).ToList();
             var replaceable = reported.Find(static one => one.Closed != 0 || one.Final)
                 ?? (reported.Count > IncidentRoom.MaxTasks / 2 ? reported[0] : null);
             var isFull = table.TaskCount == IncidentRoom.MaxTasks;

@@ -220,7 +220,8 @@ internal sealed class MessagePageTests
             AlertMessages.OfFurtherTasks(3, 120),
             new(
                 Wording.JoinNonEmpty(
-                    Wording.Same("\n"), Enum.GetValues<TaskNews>().Select(news => AlertMessages.Of(news, [task]))),
+                    Wording.Same("\n"),
+                    Enum.GetValues<NotificationKind>().Select(notification => AlertMessages.Of(notification, [task]))),
                 Wording.None),
             new(
                 Wording.Sentences(

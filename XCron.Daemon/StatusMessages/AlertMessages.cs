@@ -28,7 +28,7 @@ internal static class AlertMessages
     }
 
     /// <summary>Such as "a, b and 3 more failed".</summary>
-    public static Wording Of(TaskNews news, Wording[] tasks)
+    public static Wording Of(NotificationKind notification, Wording[] tasks)
     {
         Wording names = tasks switch
         {
@@ -42,32 +42,33 @@ internal static class AlertMessages
                 $"{tasks[0].English}, {tasks[1].English} and {tasks.Length - 2} more",
                 $"{tasks[0].Chinese}、{tasks[1].Chinese} 等 {tasks.Length} 个任务"),
         };
-        return Of(news, names, isOne: tasks.Length == 1);
+        return Of(notification, names, isOne: tasks.Length == 1);
     }
 
     /// <summary>Such as "37 tasks of order/*/cancel failed".</summary>
-    public static Wording OfFamily(TaskNews news, string family, long tasks, bool mayBeMore = false)
+    public static Wording OfFamily(NotificationKind notification, string family, long tasks, bool mayBeMore = false)
     {
         var names = new Wording(
             $"{(mayBeMore ? "At least " : "")}{InWords.Count(tasks, "task", "tasks")} of {family}",
             $"{family} 的{(mayBeMore ? "至少" : "")} {tasks} 个任务");
-        return Of(news, names, isOne: false);
+        return Of(notification, names, isOne: false);
     }
 
     public static Wording Latest(Wording example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
 
-    private static Wording Of(TaskNews news, Wording names, bool isOne)
+    private static Wording Of(NotificationKind notification, Wording names, bool isOne)
     {
-        var (single, several, chinese) = news switch
+        var (single, several, chinese) = notification switch
         {
-            TaskNews.Outstanding => ("is outstanding", "are outstanding", "已逾期"),
-            TaskNews.Failed => ("failed", "failed", "执行失败"),
-            TaskNews.Retrying => ("is retrying", "are retrying", "重试中"),
-            TaskNews.StillFailing => ("is still failing", "are still failing", "仍在失败"),
-            TaskNews.Recovered => ("succeeds again", "succeed again", "已恢复"),
-            TaskNews.Dismissed => ("has had its failure dismissed", "have had their failures dismissed", "的失败已忽略"),
-            TaskNews.CaughtUp => ("has caught up", "have caught up", "已追上进度"),
-            TaskNews.NothingOutstanding => ("is no longer outstanding", "are no longer outstanding", "已不再逾期"),
+            NotificationKind.Outstanding => ("is outstanding", "are outstanding", "已逾期"),
+            NotificationKind.Failed => ("failed", "failed", "执行失败"),
+            NotificationKind.Retrying => ("is retrying", "are retrying", "重试中"),
+            NotificationKind.StillFailing => ("is still failing", "are still failing", "仍在失败"),
+            NotificationKind.Recovered => ("succeeds again", "succeed again", "已恢复"),
+            NotificationKind.Dismissed =>
+                ("has had its failure dismissed", "have had their failures dismissed", "的失败已忽略"),
+            NotificationKind.CaughtUp => ("has caught up", "have caught up", "已追上进度"),
+            NotificationKind.NothingOutstanding => ("is no longer outstanding", "are no longer outstanding", "已不再逾期"),
         };
         return new($"{names.English} {(isOne ? single : several)}", $"{names.Chinese} {chinese}");
     }
@@ -114,7 +115,7 @@ internal static class AlertMessages
 }
 
 /// <summary>A summary has them in this order.</summary>
-internal enum TaskNews
+internal enum NotificationKind
 {
     Outstanding,
     Failed,

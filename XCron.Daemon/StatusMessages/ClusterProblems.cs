@@ -32,7 +32,7 @@ internal static class ClusterProblems
         EndTitle = static _ => new("New tasks are accepted again", "已可以重新创建任务"),
         Subject = static _ => null,
         ForTeams = static found => found with { Name = null },
-        IsNews = static (found, reported) => found.Detail != reported.Detail,
+        NeedsNotification = static (found, reported) => found.Detail != reported.Detail,
     });
 
     /// <summary>With the seconds as detail.</summary>
@@ -70,7 +70,7 @@ internal static class ClusterProblems
         Reporter = Reporter.OtherNodes,
 
         // The earlier alert may have advised to remove the node.
-        IsNews = static (found, reported) =>
+        NeedsNotification = static (found, reported) =>
             found.Detail == Findings.HoldsLostChanges && reported.Detail != found.Detail,
     });
 
@@ -107,7 +107,7 @@ internal static class ClusterProblems
         ],
         ForTeams = static found => found with { Name = null },
         IsCoveredBy = IsOfGoneMember,
-        IsNews = static (found, reported) => found.Name != reported.Name,
+        NeedsNotification = static (found, reported) => found.Name != reported.Name,
         MayHide = static (found, silent) => found.Name is null ? silent.Count > 0 : silent.Contains(found.Name),
     });
 
@@ -201,7 +201,7 @@ internal static class ClusterProblems
                     $"节点 {found.Name} 已不再使用旧的 {found.Detail}"),
             Subject = static found => $"{found.Name} {found.Detail}",
             StandsFor = static (earlier, later) => earlier.Detail == later.Detail,
-            IsNews = static (found, reported) => found.Expired != reported.Expired,
+            NeedsNotification = static (found, reported) => found.Expired != reported.Expired,
         });
 
     /// <summary>It has a name if it is about only one node.</summary>

@@ -60,7 +60,8 @@ internal static class FamilyMessages
     }
 
     public static Wording TitleOfFailed(Finding found) =>
-        AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count, found.More);
+        AlertMessages.OfFamily(
+            NotificationKind.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count, found.More);
 
     private static string? CommandOf(Finding found, string action) =>
         found.Actions?.FirstOrDefault(step => step.Action == action)?.Command;

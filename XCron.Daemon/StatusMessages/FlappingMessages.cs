@@ -10,8 +10,8 @@ internal static class FlappingMessages
     /// <summary>Such as "a has a failure that comes and goes".</summary>
     public static Wording Title(Trend trend, Wording[] tasks) => trend switch
     {
-        Trend.Fails => AlertMessages.Of(TaskNews.StillFailing, tasks),
-        Trend.Succeeds => AlertMessages.Of(TaskNews.Recovered, tasks),
+        Trend.Fails => AlertMessages.Of(NotificationKind.StillFailing, tasks),
+        Trend.Succeeds => AlertMessages.Of(NotificationKind.Recovered, tasks),
         Trend.Flapping when tasks is [var only] =>
             new($"{only.English} has a failure that comes and goes", $"{only.Chinese} 时好时坏"),
         Trend.Flapping => new(

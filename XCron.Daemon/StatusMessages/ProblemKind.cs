@@ -70,9 +70,9 @@ internal sealed record ProblemKind(string Name, Func<Finding, Zone, Message> Wor
 
     /// <summary>
     /// Whether a finding needs another alert, although the one in the second argument has reported it. That one has
-    /// the lowest count since then. A count that has grown tenfold is always news.
+    /// the lowest count since then. A count that has grown tenfold always needs a notification.
     /// </summary>
-    public Func<Finding, Finding, bool>? IsNews { get; init; }
+    public Func<Finding, Finding, bool>? NeedsNotification { get; init; }
 
     /// <summary>
     /// For what only members can say about themselves: whether nobody can tell if it has ended, while the members at

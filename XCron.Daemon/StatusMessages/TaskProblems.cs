@@ -109,7 +109,7 @@ internal static class TaskProblems
         Page = static found => $"calendars?name={Uri.EscapeDataString(found.Name!)}",
         BeginsAfter = TimeSpan.Zero,
         EndsAfter = TimeSpan.Zero,
-        IsNews = static (found, reported) => found.Detail != reported.Detail
+        NeedsNotification = static (found, reported) => found.Detail != reported.Detail
             || (found.Expired && !reported.Expired && reported.Since?.UnixMs < found.Since?.UnixMs),
     });
 
@@ -136,7 +136,7 @@ internal static class TaskProblems
 
     /// <summary>
     /// For one task or one family, with run, and the count of times. For one task, each is the work of a whole day, and
-    /// so news.
+    /// so needs a notification.
     /// </summary>
     public static readonly ProblemKind RunsUnresolved = Declare(new("runs_unresolved", WordsOfUnresolved)
     {
@@ -145,7 +145,7 @@ internal static class TaskProblems
             "{0} 未解决的执行已成功、已忽略，或已超过 failed_retention", found.Name ?? LabelsOf(found)[0]),
         Page = static found => found.Rest ? null : PageOfFamily(found, state: null),
         Subject = static found => found.IsOfMany ? found.Name ?? "" : found.Tasks!.First().TaskId,
-        IsNews = static (found, reported) => !found.IsOfMany && found.Count > reported.Count,
+        NeedsNotification = static (found, reported) => !found.IsOfMany && found.Count > reported.Count,
     });
 
     /// <summary>With causes, endpoint, and the last error as detail.</summary>
@@ -153,7 +153,8 @@ internal static class TaskProblems
     {
         EndTitle = static found => FamilyMessages.TitleOfEnd(found, "are no longer retrying", "已不在重试"),
         Page = static found => PageOfFamily(found, "retrying"),
-        IsNews = static (found, reported) => HasFurtherService(found, reported) || NeedsOtherMend(found, reported),
+        NeedsNotification = static (found, reported) =>
+            HasFurtherService(found, reported) || NeedsOtherMend(found, reported),
     });
 
     /// <summary>With endpoint, and the limit as detail.</summary>
@@ -193,7 +194,7 @@ internal static class TaskProblems
         Causes = [new(ClusterProblems.RunsLate, static (_, found) => !found.RunningOut)],
         IsCoveredBy = static (found, alert) => !found.RunningOut && alert.Is(ClusterProblems.Outage)
             && alert.Since?.UnixMs <= found.Since?.UnixMs && found.Since?.UnixMs <= alert.Until?.UnixMs,
-        IsNews = static (found, reported) => found.RunningOut && !reported.RunningOut,
+        NeedsNotification = static (found, reported) => found.RunningOut && !reported.RunningOut,
     });
 
     /// <summary>With since, until, and the latest tasks.</summary>
@@ -252,8 +253,8 @@ internal static class TaskProblems
     }
 
     /// <summary>
-    /// A family can call many services, such as one for each customer. So after the first few, a further one is news
-    /// only if it has as many runs as the alert.
+    /// A family can call many services, such as one for each customer. So after the first few, a further one needs a
+    /// notification only if it has as many runs as the alert.
     /// </summary>
     private static bool HasFurtherService(Finding found, Finding reported)
     {
@@ -269,7 +270,7 @@ internal static class TaskProblems
 
     /// <summary>
     /// An outage can hide that a job is too long for its gateway or its timeout. If a family has both causes, its
-    /// example changes all the time, which is no news.
+    /// example changes all the time, which needs no notification.
     /// </summary>
     private static bool NeedsOtherMend(Finding found, Finding reported)
     {

@@ -2,7 +2,7 @@ namespace XCron.Raft.Grpc;
 
 /// <summary>Keeps repeated refusals out of the log, because callers try again every second. Thread-safe.</summary>
 /// <param name="time">The clock.</param>
-/// <param name="interval">Each reason is news once in this time.</param>
+/// <param name="interval">Each reason is reported once in this time.</param>
 internal sealed class LogFilter(TimeProvider time, TimeSpan interval)
 {
     private const int MaxReasons = 16;

@@ -333,7 +333,7 @@ internal sealed class AlertFormatTests
                 $"task 3 failed: HTTP 500. {FailedRun}",
                 "report succeeds again. 12 runs have failed since Wed 25 Dec 16:20 (Asia/Shanghai).",
             }));
-            Assert.That(message.News.UpTo, Is.EqualTo(4));
+            Assert.That(message.Pending.UpTo, Is.EqualTo(4));
         }
     }
 

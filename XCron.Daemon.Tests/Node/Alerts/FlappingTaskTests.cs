@@ -259,7 +259,7 @@ internal sealed class FlappingTaskTests : IDisposable
         Assert.That(InChat[^1].Summary, endsFailing ? Is.AnyOf(Failed, StillFailing) : Does.EndWith(Recovered));
         Assert.That(
             InChat.Count(static message =>
-                message.News.Flapping.Values.All(static news => news.Trend == Trend.Flapping)),
+                message.Pending.Flapping.Values.All(static notification => notification.Trend == Trend.Flapping)),
             Is.LessThanOrEqualTo(HeardBy(Hook).Count),
             "only a task that has settled sends a message without a change");
     }

@@ -26,28 +26,29 @@ internal sealed class CalendarFinderTests : IDisposable
         await _world.DoAsync("setCalendar", """{"name": "unused", "through": "2027-01-20"}""");
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-02-06"}""");
         await _world.CreateAsync("pay", "0 9 1 * *", """ "calendar": "cn", "day_off": "skip" """);
-        Assert.That(await NewsAsync(options, told: 0), Is.Null);
+        Assert.That(await NotificationsAsync(options, told: 0), Is.Null);
 
         _world.Clock.Advance(86_400_000);
-        Assert.That(await NewsAsync(options, told: 0), Is.EqualTo(begins));
-        Assert.That(await NewsAsync(options, told: 1), Is.Null);
+        Assert.That(await NotificationsAsync(options, told: 0), Is.EqualTo(begins));
+        Assert.That(await NotificationsAsync(options, told: 1), Is.Null);
         var listed = (await _world.GetAsync("listAlerts")).GetProperty("incidents")[0];
         Assert.That(listed.GetProperty("kind").GetString(), Is.EqualTo("calendar_ending"));
 
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-12-31"}""");
-        Assert.That(await NewsAsync(options, told: 1), Does.StartWith(ends));
+        Assert.That(await NotificationsAsync(options, told: 1), Does.StartWith(ends));
     }
 
     [TestCase(""" "weekdays": [] """, "calendar cn has dates only through 2027-02-01")]
     [TestCase(""" "weekdays": [], "through": "2027-12-31" """, null)]
     [TestCase(""" "weekdays": ["mon"] """, null)]
-    public async Task A_calendar_without_weekdays_and_through_ends_with_its_last_working_day(string more, string? news)
+    public async Task A_calendar_without_weekdays_and_through_ends_with_its_last_working_day(
+        string more, string? notification)
     {
         await _world.Replica.ProposeAsync(TaskCommands.EncodeAlert(new() { Address = 1, Configured = { 1 } }));
         await _world.DoAsync("setCalendar", $$"""{"name": "cn", "on": ["2027-02-01", "2027-01-20"], {{more}}}""");
         await _world.CreateAsync("pay", "0 9 * * *", "\"calendar\": \"cn\"");
 
-        Assert.That(await NewsAsync(new AlertOptions(), told: 0), Is.EqualTo(news));
+        Assert.That(await NotificationsAsync(new AlertOptions(), told: 0), Is.EqualTo(notification));
     }
 
     // The node has UTC. The calendar ends for the task at 16:00 UTC on its last date.
@@ -58,16 +59,16 @@ internal sealed class CalendarFinderTests : IDisposable
         var options = new AlertOptions();
         await _world.DoAsync("setCalendar", $$"""{"name": "cn", {{more}} "through": "2027-01-20"}""");
         await _world.CreateAsync("pay", "0 9 * * *", """ "calendar": "cn", "timezone": "Asia/Shanghai" """);
-        await NewsAsync(options, told: 0);
+        await NotificationsAsync(options, told: 0);
         await DeliverAsync(told: 1);
 
         var endMs = new DateTimeOffset(2027, 1, 20, 16, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
         _world.Clock.Advance(endMs - 1000 - _world.Clock.NowMs);
-        Assert.That(await NewsAsync(options, told: 1), Is.Null);
+        Assert.That(await NotificationsAsync(options, told: 1), Is.Null);
         _world.Clock.Advance(1000);
-        Assert.That(await NewsAsync(options, told: 1), Is.EqualTo("calendar cn has run out"));
+        Assert.That(await NotificationsAsync(options, told: 1), Is.EqualTo("calendar cn has run out"));
         await DeliverAsync(told: 2);
-        Assert.That(await NewsAsync(options, told: 2), Is.Null);
+        Assert.That(await NotificationsAsync(options, told: 2), Is.Null);
 
         var problem = (await _world.GetAsync("status")).GetProperty("problems").EnumerateArray()
             .Single(static found => found.GetProperty("kind").ValueEquals("calendar_ending"));
@@ -83,11 +84,11 @@ internal sealed class CalendarFinderTests : IDisposable
         await DeliverAsync(told: 0);
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-20"}""");
         await _world.CreateAsync("pay", "0 9 1 * *", """ "calendar": "cn", "day_off": "skip" """);
-        await NewsAsync(new AlertOptions(), told: 0);
+        await NotificationsAsync(new AlertOptions(), told: 0);
 
         _world.Clock.Advance(7 * 86_400_000);
 
-        Assert.That(await NewsAsync(new AlertOptions(), told: 0), Is.EqualTo("calendar cn has run out"));
+        Assert.That(await NotificationsAsync(new AlertOptions(), told: 0), Is.EqualTo("calendar cn has run out"));
         Assert.That(_world.Tasks.Alerts.Incidents, Has.Count.EqualTo(1));
     }
 
@@ -116,19 +117,20 @@ internal sealed class CalendarFinderTests : IDisposable
     {
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-20"}""");
         await _world.CreateAsync("pay", "0 9 1 * *", """ "calendar": "cn", "day_off": "skip" """);
-        await NewsAsync(new AlertOptions(), told: 0);
+        await NotificationsAsync(new AlertOptions(), told: 0);
         await DeliverAsync(told: 1);
 
         await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-01-25"}""");
 
         Assert.That(
-            await NewsAsync(new AlertOptions(), told: 1), Is.EqualTo("calendar cn has dates only through 2027-01-25"));
+            await NotificationsAsync(new AlertOptions(), told: 1),
+            Is.EqualTo("calendar cn has dates only through 2027-01-25"));
     }
 
     private async Task DeliverAsync(long told) => await _world.Replica.ProposeAsync(
         TaskCommands.EncodeAlert(new() { Address = 1, Configured = { 1 }, Told = told }));
 
-    private async Task<string?> NewsAsync(AlertOptions options, long told)
+    private async Task<string?> NotificationsAsync(AlertOptions options, long told)
     {
         var self = _world.Tasks.Ownership.Of(Notifier.Shard);
         await new SetCluster(self.Node).TurnAsync(new(_world.Parts.Problems, _world.Replica, self, options));

@@ -269,7 +269,7 @@ internal sealed class NodeFinderTests
         }
 
         _log.Apply(TaskCommands.EncodeAlert(new() { NodeId = Self.Node.Value, Configured = { Address.Hash } }));
-        var newsBefore = _log.Tasks.Alerts.News;
+        var notificationsBefore = _log.Tasks.Alerts.News;
         _other = down with { IsReached = true, HoldsLostChanges = true };
         await TurnAsync();
         string[] expected = ["member_gone b:1: it may hold changes that the cluster has lost"];
@@ -279,7 +279,7 @@ internal sealed class NodeFinderTests
         await TurnAsync();
         _clock.Advance(60_000);
         Assert.That(await TurnAsync(), Is.EqualTo(expected));
-        Assert.That(_log.Tasks.Alerts.News - newsBefore, Is.EqualTo(1));
+        Assert.That(_log.Tasks.Alerts.News - notificationsBefore, Is.EqualTo(1));
     }
 
     private async Task BeOnTimeAsync()

@@ -38,14 +38,14 @@ internal sealed record SentAlert(
             IsAboutLoss(alert, day), alert.Text));
 
     /// <summary>Late runs and an outage are about the same work: that of all tasks.</summary>
-    private static string SubjectOf(AlertNews alert, DayRecord day) =>
+    private static string SubjectOf(ReceivedNotification alert, DayRecord day) =>
         alert.Kind is "runs_late" or "outage" ? "xcron" : day.GroupOf(alert)?.Prefix ?? alert.Name;
 
     /// <summary>
     /// An alert tells of a loss, or warns of runs that are lost later. An alert about a node concerns all tasks. A run
     /// that is still undone at the end of the day counts as lost, because a bad item outlasts the day.
     /// </summary>
-    private static bool IsAboutLoss(AlertNews alert, DayRecord day)
+    private static bool IsAboutLoss(ReceivedNotification alert, DayRecord day)
     {
         var runs = day.GroupOf(alert) is { } group ? day.Runs[group] : day.Runs.SelectMany(static all => all);
         var tellsOfLoss = alert.Kind is "task_failing" or "runs_expired" or "runs_outstanding";

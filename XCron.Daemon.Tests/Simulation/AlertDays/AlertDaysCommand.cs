@@ -82,7 +82,7 @@ internal sealed class AlertDaysCommand
             [
                 .. _tellsStory ? DayStory.Of(day) : [],
                 .. verdict.Violations.Select(text => $"seed {seed}: {text}"),
-                .. verdict.UnknownAllClears.Select(news => $"seed {seed}: not judged: {news}"),
+                .. verdict.UnknownAllClears.Select(notification => $"seed {seed}: not judged: {notification}"),
             ];
             lock (_gate)
             {

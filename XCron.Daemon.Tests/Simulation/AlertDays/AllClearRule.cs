@@ -9,49 +9,52 @@ internal sealed class AllClearRule(DayRecord day)
     /// <summary>A problem must be gone for ten seconds before it ends, and its message then gathers.</summary>
     private const long NoticeMs = 10_000 + DayRecord.GatherMs;
 
-    public int Judged => day.News.Count(news => news.IsOver && CheckOf(news) is not null);
+    public int Judged =>
+        day.Notifications.Count(notification => notification.IsOver && CheckOf(notification) is not null);
 
     /// <summary>The all-clears whose words this rule does not know.</summary>
-    public IEnumerable<AlertNews> Unknown => day.News.Where(news => news.IsOver && CheckOf(news) is null);
+    public IEnumerable<ReceivedNotification> Unknown =>
+        day.Notifications.Where(notification => notification.IsOver && CheckOf(notification) is null);
 
     /// <summary>A kind of all-clear about one subject counts once a day, however many addresses get it.</summary>
     public IEnumerable<string> FindViolations() =>
-        from news in day.News
-        where news.IsOver
-        let fact = CheckOf(news)?.Invoke()
+        from notification in day.Notifications
+        where notification.IsOver
+        let fact = CheckOf(notification)?.Invoke()
         where fact is not null
-        group $"at {news.AtMs / 1000} s, {fact}, but: {news}" by (news.Kind, day.GroupOf(news)) into same
+        group $"at {notification.AtMs / 1000} s, {fact}, but: {notification}" by (notification.Kind,
+            day.GroupOf(notification)) into same
         select same.First();
 
     private static string? Count(IEnumerable<DayRun> runs, string state) =>
         runs.Count() is > 0 and var count ? $"{count} runs {state}" : null;
 
     /// <summary>A check returns the fact that refutes the words, or null.</summary>
-    private Func<string?>? CheckOf(AlertNews news)
+    private Func<string?>? CheckOf(ReceivedNotification notification)
     {
-        var atMs = news.AtMs;
-        if (day.GroupOf(news) is not { } group)
+        var atMs = notification.AtMs;
+        if (day.GroupOf(notification) is not { } group)
         {
-            if (news.Says("is on time again"))
+            if (notification.Says("is on time again"))
                 return () => Count(day.Plan.Groups.SelectMany(one => Late(one, atMs)), "are late");
-            return news.Says(" is back") ? () => RefuteReturn(news) : null;
+            return notification.Says(" is back") ? () => RefuteReturn(notification) : null;
         }
 
         (string Words, Func<string?> Check)[] claims =
         [
             ("no longer retrying", () => Count(Retrying(group, atMs), "wait for a retry")),
-            ("No further runs are expected to miss", () => RefuteForecast(group, news)),
-            ("no longer wait in a pause", () => Count(Paused(group, news), "wait in a pause")),
-            ("is no longer paused", () => IsQueuePaused(group, news) ? "the queue is paused" : null),
-            ($"This has ended: {group.Prefix} is paused", () => Count(Paused(group, news), "wait in a pause")),
+            ("No further runs are expected to miss", () => RefuteForecast(group, notification)),
+            ("no longer wait in a pause", () => Count(Paused(group, notification), "wait in a pause")),
+            ("is no longer paused", () => IsQueuePaused(group, notification) ? "the queue is paused" : null),
+            ($"This has ended: {group.Prefix} is paused", () => Count(Paused(group, notification), "wait in a pause")),
             ($"This has ended: {group.Prefix} is retrying", () => Count(Retrying(group, atMs), "wait for a retry")),
-            ("succeeds again", () => HasSucceeded(group, news) ? null : "no call has succeeded"),
+            ("succeeds again", () => HasSucceeded(group, notification) ? null : "no call has succeeded"),
             ("has caught up", () => Count(Outstanding(group, atMs), "are outstanding")),
             ("no longer outstanding", () => Count(Outstanding(group, atMs), "are outstanding")),
             ("are no longer late", () => Count(Late(group, atMs), "are late")),
             ("were dismissed, sent or removed", static () => "nobody has touched the expired runs"),
         ];
-        return claims.FirstOrDefault(claim => news.Says(claim.Words)).Check;
+        return claims.FirstOrDefault(claim => notification.Says(claim.Words)).Check;
     }
 
     /// <summary>
@@ -66,9 +69,10 @@ internal sealed class AllClearRule(DayRecord day)
             .Where(run => run.Calls[^1].StartMs > atMs || (isPaused && run.IsWaitingAt(atMs + DayPlan.LateAfterMs)));
     }
 
-    private IEnumerable<DayRun> Paused(TaskGroup group, AlertNews news) =>
-        day.PausesOf(group).Any(pause => pause.Covers(news.AtMs - NoticeMs, news.AtMs))
-            ? day.Runs[group].Where(run => run.DueMs <= news.AtMs - NoticeMs && run.IsWaitingAt(news.AtMs))
+    private IEnumerable<DayRun> Paused(TaskGroup group, ReceivedNotification notification) =>
+        day.PausesOf(group).Any(pause => pause.Covers(notification.AtMs - NoticeMs, notification.AtMs))
+            ? day.Runs[group].Where(
+                run => run.DueMs <= notification.AtMs - NoticeMs && run.IsWaitingAt(notification.AtMs))
             : [];
 
     private IEnumerable<DayRun> Outstanding(TaskGroup group, long atMs) =>
@@ -84,35 +88,35 @@ internal sealed class AllClearRule(DayRecord day)
             : day.Runs[group].Where(run => run.DueMs <= sinceMs && run.Calls.Count > 0 && run.RetriesFromMs > atMs);
     }
 
-    private bool IsQueuePaused(TaskGroup group, AlertNews news) =>
-        day.PausesOf(group).Any(pause => pause.IsOfQueue && pause.Covers(news.UntilMs, news.AtMs));
+    private bool IsQueuePaused(TaskGroup group, ReceivedNotification notification) =>
+        day.PausesOf(group).Any(pause => pause.IsOfQueue && pause.Covers(notification.UntilMs, notification.AtMs));
 
-    private bool HasSucceeded(TaskGroup group, AlertNews news) => day.Runs[group]
-        .Where(run => run.Name == news.Name).SelectMany(static run => run.Calls)
-        .Any(call => call.IsOk && call.EndMs >= news.SinceMs && call.EndMs <= news.AtMs);
+    private bool HasSucceeded(TaskGroup group, ReceivedNotification notification) => day.Runs[group]
+        .Where(run => run.Name == notification.Name).SelectMany(static run => run.Calls)
+        .Any(call => call.IsOk && call.EndMs >= notification.SinceMs && call.EndMs <= notification.AtMs);
 
     /// <summary>
     /// A pause gives no reason for this hope. A forecast may be a little off, and cannot know the future. So without a
     /// pause it is untrue if over a tenth of the waiting runs miss their deadline before anything new goes wrong.
     /// </summary>
-    private string? RefuteForecast(TaskGroup group, AlertNews news)
+    private string? RefuteForecast(TaskGroup group, ReceivedNotification notification)
     {
-        DayRun[] waiting = [.. day.Runs[group].Where(run => run.IsWaitingAt(news.AtMs))];
+        DayRun[] waiting = [.. day.Runs[group].Where(run => run.IsWaitingAt(notification.AtMs))];
         DayRun[] missing = [.. waiting.Where(run => run.LostMs == run.DueMs + group.DeadlineMs)];
-        if (day.PausesOf(group).Any(pause => pause.Covers(news.UntilMs, news.UntilMs)))
+        if (day.PausesOf(group).Any(pause => pause.Covers(notification.UntilMs, notification.UntilMs)))
             return Count(missing, "are paused and will miss their deadline");
 
         var surpriseMs = day.TroublesOf(group).Select(static trouble => trouble.FromMs)
             .Concat(day.PausesOf(group).Select(static pause => pause.FromMs))
             .Concat(day.Plan.Restarts.Select(static restart => restart.FromMs))
-            .Where(fromMs => fromMs > news.AtMs - NoticeMs).DefaultIfEmpty(DayPlan.LengthMs).Min();
+            .Where(fromMs => fromMs > notification.AtMs - NoticeMs).DefaultIfEmpty(DayPlan.LengthMs).Min();
         var foreseeable = missing.Count(run => run.LostMs < surpriseMs);
         return foreseeable * 10 > waiting.Length ? $"{foreseeable} of {waiting.Length} runs will miss it" : null;
     }
 
-    private string? RefuteReturn(AlertNews news) => day.Plan.Restarts.Exists(restart =>
-        news.Name.StartsWith($"node{restart.Node}", StringComparison.Ordinal)
-        && restart.FromMs <= news.AtMs - NoticeMs && restart.ToMs > news.AtMs)
+    private string? RefuteReturn(ReceivedNotification notification) => day.Plan.Restarts.Exists(restart =>
+        notification.Name.StartsWith($"node{restart.Node}", StringComparison.Ordinal)
+        && restart.FromMs <= notification.AtMs - NoticeMs && restart.ToMs > notification.AtMs)
         ? "the node is down"
         : null;
 }

@@ -23,26 +23,31 @@ internal sealed record DayRecord(DayPlan Plan, IReadOnlyList<ServiceCall> Calls)
     public IReadOnlyList<(long AtMs, JsonElement Body)> Statuses { get; init; } = [];
 
     /// <summary>In the order of their arrival.</summary>
-    public IReadOnlyList<AlertNews> News { get; init; } = [];
+    public IReadOnlyList<ReceivedNotification> Notifications { get; init; } = [];
 
     public ILookup<TaskGroup, DayRun> Runs => field ??=
         Plan.Groups.SelectMany(group => DayRun.AllOf(group, CallsOf(group))).ToLookup(static run => run.Group);
 
-    /// <summary>The news that tell an address of a problem. A short problem can come together with its end.</summary>
-    public IEnumerable<AlertNews> Alerts => News.Where((news, index) =>
-        !news.IsOver || !News.Take(index).Any(earlier => !earlier.IsOver && earlier.IsAboutSameAs(news)));
+    /// <summary>
+    /// The notifications that tell an address of a problem. A short problem can come together with its end.
+    /// </summary>
+    public IEnumerable<ReceivedNotification> Alerts => Notifications.Where((notification, index) =>
+        !notification.IsOver
+            || !Notifications.Take(index).Any(earlier => !earlier.IsOver && earlier.IsAboutSameAs(notification)));
 
     public IEnumerable<ServiceCall> CallsOf(TaskGroup group) => Calls.Where(call => call.Group == group);
 
     public IEnumerable<Pause> PausesOf(TaskGroup group) => Pauses.Where(pause => pause.Group == group);
 
-    /// <summary>Null for news of a node. Only the text of times_waiting names its task.</summary>
-    public TaskGroup? GroupOf(AlertNews news) =>
-        Plan.Groups.Find(group => news.Kind == "times_waiting" ? news.Says(group.Prefix) : group.HasName(news.Name));
+    /// <summary>Null for a notification about a node. Only the text of times_waiting names its task.</summary>
+    public TaskGroup? GroupOf(ReceivedNotification notification) =>
+        Plan.Groups.Find(group => notification.Kind == "times_waiting" ? notification.Says(
+            group.Prefix) : group.HasName(notification.Name));
 
     /// <summary>When the address was told that the problem is over; long.MaxValue for never.</summary>
-    public long EndOf(AlertNews alert) =>
-        News.FirstOrDefault(news => news.IsOver && news.AtMs >= alert.AtMs && news.IsAboutSameAs(alert))?.AtMs
+    public long EndOf(ReceivedNotification alert) =>
+        Notifications.FirstOrDefault(notification => notification.IsOver && notification.AtMs >= alert.AtMs
+            && notification.IsAboutSameAs(alert))?.AtMs
         ?? long.MaxValue;
 
     /// <summary>
@@ -86,7 +91,7 @@ internal sealed record ServiceCall(TaskGroup Group, int Item, long DueMs)
 /// <summary>One incident in a message that a webhook has received.</summary>
 /// <param name="Team">The prefix of the address. Empty for the one that gets everything.</param>
 /// <param name="Text">The incident's message, on one line.</param>
-internal sealed record AlertNews(long AtMs, string Team, string Kind, string Name, string Text)
+internal sealed record ReceivedNotification(long AtMs, string Team, string Kind, string Name, string Text)
 {
     public bool IsOver { get; init; }
 
@@ -97,10 +102,11 @@ internal sealed record AlertNews(long AtMs, string Team, string Kind, string Nam
 
     /// <param name="atUnixMs">When the message came.</param>
     /// <param name="startUnixMs">When the day began.</param>
-    public static IEnumerable<AlertNews> Read(long atUnixMs, string team, JsonElement message, long startUnixMs) =>
+    public static IEnumerable<ReceivedNotification> Read(
+        long atUnixMs, string team, JsonElement message, long startUnixMs) =>
         from incident in message.GetProperty("incidents").EnumerateArray()
         let text = $"{incident.GetProperty("message")}".ReplaceLineEndings(" | ")
-        select new AlertNews(
+        select new ReceivedNotification(
             atUnixMs - startUnixMs, team, $"{incident.GetProperty("kind")}", $"{incident.GetProperty("name")}", text)
         {
             IsOver = incident.GetProperty("over").GetBoolean(),
@@ -109,7 +115,7 @@ internal sealed record AlertNews(long AtMs, string Team, string Kind, string Nam
         };
 
     /// <summary>A family of one task can be named after it, so the number of a task does not count.</summary>
-    public bool IsAboutSameAs(AlertNews other) => Team == other.Team && Kind == other.Kind
+    public bool IsAboutSameAs(ReceivedNotification other) => Team == other.Team && Kind == other.Kind
         && (Kind == "task_failing" ? Name == other.Name : WithoutItem(Name) == WithoutItem(other.Name));
 
     public bool Says(string words) => Text.Contains(words, StringComparison.Ordinal);

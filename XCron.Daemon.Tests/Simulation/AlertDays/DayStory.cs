@@ -16,8 +16,9 @@ internal static class DayStory
             .. day.Plan.Restarts.Select(static restart => (restart.FromMs, $"{restart}")),
             .. CallsOf(day),
             .. ChangesOfStatus(day),
-            .. from news in day.News
-               group news by (news.AtMs, news.Team, news.Kind, news.IsOver, day.GroupOf(news)) into same
+            .. from notification in day.Notifications
+               group notification by (notification.AtMs, notification.Team, notification.Kind, notification.IsOver,
+                   day.GroupOf(notification)) into same
                select (same.Key.AtMs, $"MESSAGE {same.First()}" + (same.Count() > 1 ? $" ({same.Count()} such)" : "")),
         ];
         return

@@ -30,7 +30,7 @@ internal sealed class DayVerdict
 
     public int JudgedAllClears { get; }
 
-    public AlertNews[] UnknownAllClears { get; }
+    public ReceivedNotification[] UnknownAllClears { get; }
 
     public string[] UntrueAllClears { get; }
 

@@ -16,7 +16,7 @@ internal sealed class DayVerdictTests
     {
         var alert = Alert(alertAt, "runs_retrying");
 
-        var day = Day(Price, failsUntil: 200) with { News = [alert, alert with { Team = "shop/" }] };
+        var day = Day(Price, failsUntil: 200) with { Notifications = [alert, alert with { Team = "shop/" }] };
 
         Assert.That(new DayVerdict(day).MissedAlerts, Has.Length.EqualTo(missed));
     }
@@ -24,7 +24,7 @@ internal sealed class DayVerdictTests
     [Test]
     public void Its_team_needs_the_alert_too()
     {
-        var day = Day(Price, failsUntil: 200) with { News = [Alert(70, "runs_retrying")] };
+        var day = Day(Price, failsUntil: 200) with { Notifications = [Alert(70, "runs_retrying")] };
 
         Assert.That(new DayVerdict(day).MissedAlerts, Has.One.Contain("'shop/' has no alert"));
     }
@@ -45,7 +45,7 @@ internal sealed class DayVerdictTests
     [TestCase(40, 0)]
     public void An_alert_is_false_only_after_a_short_trouble(int failsUntil, int wrong)
     {
-        var day = Day(Price, failsUntil, succeedsAt: 100) with { News = [Alert(70, "runs_retrying")] };
+        var day = Day(Price, failsUntil, succeedsAt: 100) with { Notifications = [Alert(70, "runs_retrying")] };
 
         Assert.That(new DayVerdict(day).FalseAlerts, Has.Length.EqualTo(wrong));
     }
@@ -55,7 +55,7 @@ internal sealed class DayVerdictTests
     {
         var group = isInQueue ? InQueue : InQueue with { Queue = null };
 
-        var day = Day(group, failsUntil: 10, succeedsAt: 150) with { News = [Alert(110, "runs_retrying")] };
+        var day = Day(group, failsUntil: 10, succeedsAt: 150) with { Notifications = [Alert(110, "runs_retrying")] };
 
         Assert.That(new DayVerdict(day).FalseAlerts, Has.Length.EqualTo(isInQueue ? 1 : 0));
     }
@@ -66,7 +66,7 @@ internal sealed class DayVerdictTests
         var day = Day(InQueue, succeedsAt: 150) with
         {
             Pauses = [new(InQueue, 0, 150_000) { HasEnd = hasEnd }],
-            News = [Alert(110, "runs_paused")],
+            Notifications = [Alert(110, "runs_paused")],
         };
 
         Assert.That(new DayVerdict(day).FalseAlerts, Has.Length.EqualTo(hasEnd ? 1 : 0));
@@ -83,8 +83,8 @@ internal sealed class DayVerdictTests
             Pauses = [new(InQueue, 10_000, 150_000) { IsOfQueue = true }],
         };
 
-        var inPause = new DayVerdict(day with { News = [AllClear(120, words)] });
-        var afterwards = new DayVerdict(day with { News = [AllClear(170, words)] });
+        var inPause = new DayVerdict(day with { Notifications = [AllClear(120, words)] });
+        var afterwards = new DayVerdict(day with { Notifications = [AllClear(170, words)] });
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(inPause.UntrueAllClears, Has.Length.EqualTo(1));
@@ -99,7 +99,7 @@ internal sealed class DayVerdictTests
         var day = Day(InQueue) with
         {
             Pauses = pausedAt is { } at ? [new(InQueue, at * 1000L, 300_000) { IsOfQueue = true }] : [],
-            News = [AllClear(120, "No further runs are expected to miss their deadline in queue sale")],
+            Notifications = [AllClear(120, "No further runs are expected to miss their deadline in queue sale")],
         };
 
         Assert.That(new DayVerdict(day).UntrueAllClears, Has.Length.EqualTo(untrue));
@@ -111,8 +111,8 @@ internal sealed class DayVerdictTests
     public void The_comparison_lists_an_alert_that_is_late_or_replaced(string kind, int at, bool? isRegression)
     {
         var day = Day(InQueue, failsUntil: 200);
-        var older = SentAlert.AllOf(day with { News = [Alert(70, "runs_retrying")] });
-        var newer = SentAlert.AllOf(day with { News = [Alert(at, kind)] });
+        var older = SentAlert.AllOf(day with { Notifications = [Alert(70, "runs_retrying")] });
+        var newer = SentAlert.AllOf(day with { Notifications = [Alert(at, kind)] });
 
         var change = AlertComparison.Compare(older, newer).SingleOrDefault();
 
@@ -131,8 +131,8 @@ internal sealed class DayVerdictTests
             new(group, Item: 0, DueMs: 0) { StartMs = at * 1000L, EndMs = (at * 1000L) + 40, Status = status };
     }
 
-    private static AlertNews Alert(int at, string kind) => new(at * 1000L, "", kind, Name, "");
+    private static ReceivedNotification Alert(int at, string kind) => new(at * 1000L, "", kind, Name, "");
 
-    private static AlertNews AllClear(int at, string words) =>
+    private static ReceivedNotification AllClear(int at, string words) =>
         new(at * 1000L, "", "any", "shop/price/1000", words) { IsOver = true };
 }

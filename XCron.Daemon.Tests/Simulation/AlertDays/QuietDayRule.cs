@@ -29,7 +29,7 @@ internal sealed class QuietDayRule(DayRecord day)
         && day.TroublesOf(group).TrueForAll(static trouble => trouble.ToMs - trouble.FromMs <= MaxTroubleMs)
         && (group.DoneWithinMs == 0 || day.PausesOf(group).All(static pause => pause.HasEnd));
 
-    private bool IsExcepted(AlertNews alert)
+    private bool IsExcepted(ReceivedNotification alert)
     {
         if (day.GroupOf(alert) is not { } group)
             return false;

@@ -66,7 +66,7 @@ internal sealed class SilenceRule(DayRecord day)
         .Max(run => Math.Min(Math.Min(run.DoneMs, run.LostMs), byMs) - run.RetriesFromMs);
 
     /// <summary>The alert about a failed order never ends. It does not stand for a trouble that begins later.</summary>
-    private long EndOf(AlertNews alert, TaskGroup group) =>
+    private long EndOf(ReceivedNotification alert, TaskGroup group) =>
         alert.Kind == "task_failing" && !group.IsPeriodic ? alert.AtMs + WindowMs : day.EndOf(alert);
 
     /// <summary>

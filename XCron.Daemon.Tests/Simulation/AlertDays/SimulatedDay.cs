@@ -49,7 +49,8 @@ internal sealed class SimulatedDay
         {
             Pauses = _pauses,
             Statuses = _statuses,
-            News = [.. hook.Messages.SelectMany(one => AlertNews.Read(one.AtMs, one.Team, one.Body, _startMs))],
+            Notifications =
+                [.. hook.Messages.SelectMany(one => ReceivedNotification.Read(one.AtMs, one.Team, one.Body, _startMs))],
         };
     }
 

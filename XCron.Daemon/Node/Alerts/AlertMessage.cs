@@ -9,7 +9,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
 
-/// <summary>The news for one address in words, independent of the product.</summary>
+/// <summary>The notifications for one address in words, independent of the product.</summary>
 internal sealed class AlertMessage
 {
     /// <summary>How many incidents of nodes and calendars a summary names.</summary>
@@ -29,24 +29,24 @@ internal sealed class AlertMessage
     /// <param name="findCurrent">Returns the findings about the tasks of the address. Null for the stored counts.
     /// </param>
     public AlertMessage(
-        AlertNews news, AlertOptions options, ITaskReader? tasks, long nowMs, NamePrefix? team,
+        PendingNotifications pending, AlertOptions options, ITaskReader? tasks, long nowMs, NamePrefix? team,
         Func<Finding[]>? findCurrent = null)
     {
-        News = news;
+        Pending = pending;
         _options = options;
         _nowMs = nowMs;
         _current = new(findCurrent ?? (static () => []));
-        foreach (var incident in news.Incidents.Where(static one => one.IsOfTask()))
+        foreach (var incident in pending.Incidents.Where(static one => one.IsOfTask()))
             _details[incident] = new TaskAlert(incident, tasks, options, nowMs, team);
 
         // Incidents with the same cause share a line: those of one family, or those that one run causes. Long lists are
         // cut, so the tasks of large families come after all others.
-        var families = FamilyNews.Of(news.All, tasks);
-        IGrouping<object, Incident>[] causes = [.. news.Incidents.GroupBy(CauseOf)];
-        var ofLargeFamilies = causes.Where(static same => same.Key is FamilyNews or Finding && IsLarge(same))
+        var families = FamilyNotification.Of(pending.All, tasks);
+        IGrouping<object, Incident>[] causes = [.. pending.Incidents.GroupBy(CauseOf)];
+        var ofLargeFamilies = causes.Where(static same => same.Key is FamilyNotification or Finding && IsLarge(same))
             .SelectMany(static same => same.Where(static one => one.IsOfTask()))
             .ToHashSet(ReferenceEqualityComparer.Instance);
-        Incidents = [.. news.Incidents.OrderBy(ofLargeFamilies.Contains)];
+        Incidents = [.. pending.Incidents.OrderBy(ofLargeFamilies.Contains)];
         Lines = [.. causes.OrderBy(same => same.All(ofLargeFamilies.Contains)).Select(LineOf)];
         Summary = Say(Summarize(causes));
         Count = Incidents.Count;
@@ -59,7 +59,7 @@ internal sealed class AlertMessage
         }
     }
 
-    public AlertNews News { get; }
+    public PendingNotifications Pending { get; }
 
     public Language Language => _options.Language;
 
@@ -77,7 +77,7 @@ internal sealed class AlertMessage
     public int Count { get; private init; }
 
     public static AlertMessage Test(AlertOptions options) =>
-        new(AlertNews.Of([], received: null, upTo: 0, []), options, tasks: null, nowMs: 0, team: null)
+        new(PendingNotifications.Of([], received: null, upTo: 0, []), options, tasks: null, nowMs: 0, team: null)
         {
             Summary = AlertMessages.TestSummary.In(options.Language),
             Lines = [new AlertLine("xcron", AlertMessages.Test.In(options.Language), options.LinkTo("alerts"))],
@@ -103,8 +103,8 @@ internal sealed class AlertMessage
     /// <param name="waiters">The tasks in this message that wait for the same run.</param>
     public Message MessageOf(Incident incident, string[]? waiters = null) => incident switch
     {
-        _ when News.FlappingOf(incident) is { } news => DetailsOf(incident)!.ToMessage(news),
-        _ when DetailsOf(incident) is { } task => task.ToMessage(News.IsNew(incident), waiters ?? []),
+        _ when Pending.FlappingOf(incident) is { } notification => DetailsOf(incident)!.ToMessage(notification),
+        _ when DetailsOf(incident) is { } task => task.ToMessage(Pending.IsNew(incident), waiters ?? []),
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
         _ when IsOver(incident) => FindingMessages.OfEnd(incident.ToFinding(), _options.Zone),
         _ => FindingMessages.Of(FindingOf(incident), _options.Zone),
@@ -122,11 +122,11 @@ internal sealed class AlertMessage
     }
 
     /// <summary>Whether the address has received this open incident before.</summary>
-    public bool IsReminder(Incident incident) => incident.Closed == 0 && !News.IsNew(incident);
+    public bool IsReminder(Incident incident) => incident.Closed == 0 && !Pending.IsNew(incident);
 
     /// <summary>
-    /// Whether the incident has ended and this has to be reported. An end that is no news gets no number of its own:
-    /// Closed then equals Opened.
+    /// Whether the incident has ended and this has to be reported. An end that needs no notification gets no number of
+    /// its own: Closed then equals Opened.
     /// </summary>
     public static bool IsOver(Incident incident) => incident.Closed > incident.Opened;
 
@@ -144,7 +144,7 @@ internal sealed class AlertMessage
         return [Form([.. listed], Summary), Form([], Say(AlertMessages.Refused))];
 
         AlertMessage Form(Incident[] incidents, string summary) =>
-            new(News with { Incidents = incidents, All = incidents }, _options, tasks: null, _nowMs, team: null)
+            new(Pending with { Incidents = incidents, All = incidents }, _options, tasks: null, _nowMs, team: null)
             {
                 Summary = summary,
                 Count = Count,
@@ -167,23 +167,23 @@ internal sealed class AlertMessage
     private Wording Summarize(IGrouping<object, Incident>[] causes)
     {
         var isWhole = causes.ToLookup(static same =>
-            same.Key is Finding || (same.Key is FamilyNews { IsPeriodic: true } && IsLarge(same)));
+            same.Key is Finding || (same.Key is FamilyNotification { IsPeriodic: true } && IsLarge(same)));
         Incident[] byName = [.. Incidents.Except<Incident>(
             isWhole[true].SelectMany(static same => same), ReferenceEqualityComparer.Instance)];
         var ofStable = from incident in byName
-                       where incident.IsOfTask() && News.FlappingOf(incident) is null
-                       from what in _details[incident].Summarize(News.IsNew(incident))
+                       where incident.IsOfTask() && Pending.FlappingOf(incident) is null
+                       from what in _details[incident].Summarize(Pending.IsNew(incident))
                        group NameOf(incident) by what into same
                        orderby same.Key
                        select AlertMessages.Of(same.Key, [.. same]);
-        var ofFlapping = from news in byName.Select(News.FlappingOf).OfType<UnsteadyNews>()
-                         group NameOf(news.Incident) by news.Trend into same
+        var ofFlapping = from notification in byName.Select(Pending.FlappingOf).OfType<FlappingNotification>()
+                         group NameOf(notification.Incident) by notification.Trend into same
                          select FlappingMessages.Title(same.Key, [.. same]);
         Wording[] others =
         [
             .. from same in isWhole[true] select same.Key is Finding found
                 ? FindingMessages.Of(found, _options.Zone).Title
-                : TitleOf((FamilyNews)same.Key, same.Count()),
+                : TitleOf((FamilyNotification)same.Key, same.Count()),
             .. from incident in byName where !incident.IsOfTask() select MessageOf(incident).Title,
         ];
         var titles = others.Take(MaxNamedOthers);
@@ -196,17 +196,17 @@ internal sealed class AlertMessage
 
     /// <summary>Equal for the open incidents that one run causes. Any other incident gets a key of its own.</summary>
     private object RunKeyOf(Incident incident) =>
-        !IsOver(incident) && News.FlappingOf(incident) is null && DetailsOf(incident)?.Run is { } run
+        !IsOver(incident) && Pending.FlappingOf(incident) is null && DetailsOf(incident)?.Run is { } run
             ? (run.TaskId, run.Name, run.ScheduledTime.UnixMs)
             : new object();
 
-    /// <summary>If the family has an incident of its own, further tasks may have the same news.</summary>
-    private Wording TitleOf(FamilyNews news, int tasks)
+    /// <summary>If the family has an incident of its own, further tasks may have the same notification.</summary>
+    private Wording TitleOf(FamilyNotification pending, int tasks)
     {
-        var ofFamilies = News.All.FindingsOf(TaskProblems.TasksFailing)
-            .Concat(News.All.FindingsOf(TaskProblems.RunsOutstanding));
-        var mayBeMore = ofFamilies.Any(found => CurrentFindings.IsAbout(found, news));
-        return AlertMessages.OfFamily(news.What, news.Name.Text, tasks, mayBeMore);
+        var ofFamilies = Pending.All.FindingsOf(TaskProblems.TasksFailing)
+            .Concat(Pending.All.FindingsOf(TaskProblems.RunsOutstanding));
+        var mayBeMore = ofFamilies.Any(found => CurrentFindings.IsAbout(found, pending));
+        return AlertMessages.OfFamily(pending.What, pending.Name.Text, tasks, mayBeMore);
     }
 
     private AlertLine LineOf(IGrouping<object, Incident> same) => same.Key switch
@@ -214,25 +214,25 @@ internal sealed class AlertMessage
         Finding found => LineOf(
             FindingMessages.Of(found, _options.Zone), _options.LinkTo(FindingMessages.PageOf(found) ?? ""),
             same.Count()),
-        FamilyNews family when same.Count() > 1 => LineOf(family, [.. same]),
+        FamilyNotification family when same.Count() > 1 => LineOf(family, [.. same]),
         _ => LineOf(same.ToArray()),
     };
 
-    private AlertLine LineOf(FamilyNews news, Incident[] same)
+    private AlertLine LineOf(FamilyNotification pending, Incident[] same)
     {
-        var example = MessageOf(same.MaxBy(static one => one.LastNews())!);
-        var type = news.IsPeriodic ? (int)TaskType.Periodic : 0;
-        var page = $"tasks?{(news.Name.IsPattern ? "match" : "family")}={Uri.EscapeDataString(news.Name.Text)}"
-            + (news.IsPeriodic ? $"&type={type}" : "");
-        var tasks = new ActionFilter { Family = news.Name.Family, Match = news.Name.Match, Type = type };
+        var example = MessageOf(same.MaxBy(static one => one.LastNotification())!);
+        var type = pending.IsPeriodic ? (int)TaskType.Periodic : 0;
+        var page = $"tasks?{(pending.Name.IsPattern ? "match" : "family")}={Uri.EscapeDataString(pending.Name.Text)}"
+            + (pending.IsPeriodic ? $"&type={type}" : "");
+        var tasks = new ActionFilter { Family = pending.Name.Family, Match = pending.Name.Match, Type = type };
         var command = CommandLines.ForFamily(
-            news.What == TaskNews.Outstanding ? "runs --status outstanding" : "list --failing", tasks);
+            pending.What == NotificationKind.Outstanding ? "runs --status outstanding" : "list --failing", tasks);
         return new(
-            Say(TitleOf(news, same.Length).WithFullStop()),
+            Say(TitleOf(pending, same.Length).WithFullStop()),
             Say(Wording.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.BodyWithAnswer)),
             _options.LinkTo($"{page}&order=last_failure"))
         {
-            Advice = news.IsOver ? "" : Say(AlertMessages.Next(command)),
+            Advice = pending.IsOver ? "" : Say(AlertMessages.Next(command)),
             Incidents = same.Length,
         };
     }

@@ -32,13 +32,14 @@ internal sealed class CurrentFindings(Func<Finding[]> find)
     /// For the open incidents of a family: the finding that also counts its tasks without an incident. Null if it has
     /// no such tasks.
     /// </summary>
-    public Finding? Of(FamilyNews news)
+    public Finding? Of(FamilyNotification pending)
     {
-        var kind = news.What == TaskNews.Outstanding ? TaskProblems.RunsOutstanding : TaskProblems.TasksFailing;
-        return news.IsOver ? null : Array.Find(Reportable, found => found.Is(kind) && IsAbout(found, news));
+        var kind =
+            pending.What == NotificationKind.Outstanding ? TaskProblems.RunsOutstanding : TaskProblems.TasksFailing;
+        return pending.IsOver ? null : Array.Find(Reportable, found => found.Is(kind) && IsAbout(found, pending));
     }
 
-    public static bool IsAbout(Finding found, FamilyNews news) => found.IsOfMany
-        && news.IsPeriodic == found.Type is not null
-        && (found.Name == news.Name.Text || found.Covers(news.Name.Text));
+    public static bool IsAbout(Finding found, FamilyNotification pending) => found.IsOfMany
+        && pending.IsPeriodic == found.Type is not null
+        && (found.Name == pending.Name.Text || found.Covers(pending.Name.Text));
 }

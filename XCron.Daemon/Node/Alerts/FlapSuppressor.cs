@@ -11,7 +11,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// <param name="Incident">The task's incident. It is made up for a task that succeeds steadily.</param>
 /// <param name="Runs">How many of the last runs the words are about.</param>
 /// <param name="Failures">How many of these have failed.</param>
-internal sealed record UnsteadyNews(Incident Incident, Trend Trend, int Runs, int Failures)
+internal sealed record FlappingNotification(Incident Incident, Trend Trend, int Runs, int Failures)
 {
     /// <summary>When the task last began to fail or to succeed.</summary>
     public long ChangedMs { get; init; }
@@ -38,7 +38,7 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
 
     private const long MaxSuppressionMs = 86_400_000;
 
-    /// <summary>An address that works has received news after this time.</summary>
+    /// <summary>An address that works has received its notifications after this time.</summary>
     private const long DeliveryMs = 60_000;
 
     private readonly Dictionary<TaskId, FlapDetector> _detectors = [];
@@ -49,10 +49,12 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Returns the news of flapping tasks that the address has not received, at most one for a task.</summary>
+    /// <summary>
+    /// Returns the notifications about flapping tasks that the address has not received, at most one for a task.
+    /// </summary>
     /// <param name="all">The incidents for this address.</param>
     /// <param name="received">The last event that the address has received. Null for a new address.</param>
-    public List<UnsteadyNews> Review(Incident[] all, long? received)
+    public List<FlappingNotification> Review(Incident[] all, long? received)
     {
         if (received is null)
             return [];
@@ -60,27 +62,29 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
         DropSpareDetectors();
         var incidents = all.Where(static incident => incident.Kind == IncidentKind.TaskFailing)
             .ToDictionary(static incident => new TaskId((long)incident.Subject));
-        var changed = incidents.Where(one => one.Value.LastNews() > received && !one.Value.Final);
-        List<UnsteadyNews> news = [];
+        var changed = incidents.Where(one => one.Value.LastNotification() > received && !one.Value.Final);
+        List<FlappingNotification> notifications = [];
         foreach (var id in changed.Select(static one => one.Key).Union(_told.Keys).Order().ToArray())
         {
             if (tasks.Find(id) is not { } task || !MayBeSuppressed(task))
                 _told.Remove(id);
-            else if (NewsOf(task, incidents.GetValueOrDefault(id), received.Value) is { } one)
-                news.Add(one);
+            else if (NotificationOf(task, incidents.GetValueOrDefault(id), received.Value) is { } one)
+                notifications.Add(one);
         }
 
-        var suppressesTooMany = news.Count(static one => one.IsSuppressed) >= MaxSuppressed;
-        return suppressesTooMany ? news.ConvertAll(static one => one with { IsSuppressed = false }) : news;
+        var suppressesTooMany = notifications.Count(static one => one.IsSuppressed) >= MaxSuppressed;
+        return suppressesTooMany
+            ? notifications.ConvertAll(static one => one with { IsSuppressed = false })
+            : notifications;
     }
 
-    public void NoteSent(AlertNews sent)
+    public void NoteSent(PendingNotifications sent)
     {
-        foreach (var news in sent.Flapping.Values)
+        foreach (var notification in sent.Flapping.Values)
         {
-            var id = new TaskId((long)news.Incident.Subject);
-            if (news.Trend == Trend.Flapping)
-                _told[id] = (news.ChangedMs, NowMs);
+            var id = new TaskId((long)notification.Incident.Subject);
+            if (notification.Trend == Trend.Flapping)
+                _told[id] = (notification.ChangedMs, NowMs);
             else
                 _told.Remove(id);
         }
@@ -143,7 +147,7 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
     }
 
     /// <summary>Null if there is nothing to say, or if the usual words of the incident apply.</summary>
-    private UnsteadyNews? NewsOf(TaskRecord task, Incident? incident, long received)
+    private FlappingNotification? NotificationOf(TaskRecord task, Incident? incident, long received)
     {
         if (!_detectors.TryGetValue(task.Id, out var detector))
         {
@@ -153,8 +157,8 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
 
         detector.Follow(task);
         if (detector.IsStable)
-            return _told.ContainsKey(task.Id) ? NewsOfStable(task, detector, incident, received) : null;
-        if (incident is null || incident.LastNews() <= received || incident.Dismissed)
+            return _told.ContainsKey(task.Id) ? NotificationOfStable(task, detector, incident, received) : null;
+        if (incident is null || incident.LastNotification() <= received || incident.Dismissed)
             return null;
         if (!detector.IsFlapping)
         {
@@ -170,7 +174,8 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
         };
     }
 
-    private UnsteadyNews? NewsOfStable(TaskRecord task, FlapDetector detector, Incident? incident, long received)
+    private FlappingNotification? NotificationOfStable(
+        TaskRecord task, FlapDetector detector, Incident? incident, long received)
     {
         if (detector.IsFailing && incident is { Closed: 0 })
             return new(incident, Trend.Fails, detector.Streak, Failures: detector.Streak);

@@ -26,7 +26,8 @@ internal sealed class IncidentMemory
 
     /// <summary>
     /// What the incident has reported, with its lowest count since then. For example, an outage makes 500 runs retry.
-    /// All but one recover, and that one keeps the incident open for days. A second outage with 500 runs is news.
+    /// All but one recover, and that one keeps the incident open for days. A second outage with 500 runs needs a
+    /// notification.
     /// </summary>
     /// <param name="activeCount">See <see cref="Finding.ActiveCount"/>.</param>
     public Finding AtLowest(OpenIncident open, long activeCount)

@@ -47,14 +47,14 @@ internal sealed class Notifier(
     private readonly FlapSuppressor _flapping = new(tasks, to.Tasks, options, time);
     private bool _isSender;
 
-    // When this node first saw news that waits for a message. Null if none waits.
-    private long? _newsSince;
+    // When this node first saw a notification that waits for a message. Null if none waits.
+    private long? _pendingSince;
 
     // When the last message failed, and how long this node waits after that. Null after a success.
     private (long Since, TimeSpan Wait)? _backOff;
 
     // The newest event that is not for this address, and when this node saw it. See SkipsAfter.
-    private (long News, long Since)? _toSkip;
+    private (long Notification, long Since)? _toSkip;
 
     // The first message that the address has refused.
     private AlertMessage? _refused;
@@ -88,7 +88,7 @@ internal sealed class Notifier(
         if (AlertTurns.SenderOf(to.Hash, state, tasks.Ownership) != self)
         {
             _isSender = false;
-            _newsSince = null;
+            _pendingSince = null;
 
             // Another node has delivered, so earlier failures must not delay the next message.
             if (failure is null)
@@ -110,51 +110,52 @@ internal sealed class Notifier(
             return;
         }
 
-        var news = NewsOf(state);
-        if (news.FindUrgent().Length == 0)
+        var pending = PendingOf(state);
+        if (pending.FindUrgent().Length == 0)
         {
-            _newsSince = null;
+            _pendingSince = null;
 
             // There is nothing to send. A record without a message makes a new address known to the state. It also
             // clears the last failure of the address, whose message is no longer needed.
-            if (news.Received is null || failure is not null)
-                await RecordAsync(RecordOf(news.Received ?? news.UpTo));
+            if (pending.Received is null || failure is not null)
+                await RecordAsync(RecordOf(pending.Received ?? pending.UpTo));
             else
-                await SkipAsync(news);
+                await SkipAsync(pending);
             return;
         }
 
-        if (MustWait(news, state, failure))
+        if (MustWait(pending, state, failure))
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
         if (!await replica.ReadBarrierAsync(stopping) || SenderOf(to.Hash, tasks) != self)
             return;
-        news = NewsOf(tasks.Alerts);
-        if (news.FindUrgent().Length > 0)
-            await DeliverAsync(new AlertMessage(news, options, tasks, NowMs, to.Tasks, FindCurrent), stopping);
+        pending = PendingOf(tasks.Alerts);
+        if (pending.FindUrgent().Length > 0)
+            await DeliverAsync(new AlertMessage(pending, options, tasks, NowMs, to.Tasks, FindCurrent), stopping);
     }
 
-    private AlertNews NewsOf(AlertState state)
+    private PendingNotifications PendingOf(AlertState state)
     {
         var incidents = IncidentsOf(state);
         var received = state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
-        return AlertNews.Of(incidents, received, state.News, IsForPeople ? _flapping.Review(incidents, received) : []);
+        return PendingNotifications.Of(
+            incidents, received, state.News, IsForPeople ? _flapping.Review(incidents, received) : []);
     }
 
     /// <summary>
     /// Whether it is too early for this message. For example, one task fails at second 0 and another at second 4. The
     /// message waits until second 10, and names both.
     /// </summary>
-    private bool MustWait(AlertNews news, AlertState state, AlertRoute? failure)
+    private bool MustWait(PendingNotifications pending, AlertState state, AlertRoute? failure)
     {
-        _newsSince ??= time.GetTimestamp();
+        _pendingSince ??= time.GetTimestamp();
         var pause = failure is null ? Together : TimeSpan.FromMilliseconds(failure.WaitMs);
-        var isPauseOver = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(news, state) > pause;
+        var isPauseOver = time.GetElapsedTime(_pendingSince.Value) >= pause || WaitedByLog(pending, state) > pause;
         var isBackingOff = _backOff is var (since, wait) && time.GetElapsedTime(since) < wait;
         if (!isPauseOver || isBackingOff)
             return true;
-        return IsForPeople && (IsFeishuBusy() || IsRobotBusy() || _families.Delays(news));
+        return IsForPeople && (IsFeishuBusy() || IsRobotBusy() || _families.Delays(pending));
     }
 
     /// <summary>
@@ -183,10 +184,11 @@ internal sealed class Notifier(
     /// Records events as received that are not for this address, so that the state can forget them. It stops before the
     /// first event that is only suppressed.
     /// </summary>
-    private async Task SkipAsync(AlertNews suppressed)
+    private async Task SkipAsync(PendingNotifications suppressed)
     {
         var last =
-            suppressed.Incidents.Select(static incident => incident.LastNews() - 1).Append(suppressed.UpTo).Min();
+            suppressed.Incidents.Select(static incident => incident.LastNotification() - 1).Append(suppressed.UpTo)
+                .Min();
         if (last <= suppressed.Received)
             return;
         _toSkip ??= (last, time.GetTimestamp());
@@ -208,7 +210,7 @@ internal sealed class Notifier(
         var answer = await send(message, IdOf(message), stopping);
         if (!IsRefusal(answer))
             return (message, answer);
-        if (_refused is not { } first || first.News.Received != message.News.Received)
+        if (_refused is not { } first || first.Pending.Received != message.Pending.Received)
         {
             _refused = message;
             return (message, answer);
@@ -232,8 +234,9 @@ internal sealed class Notifier(
     /// </summary>
     private static string IdOf(AlertMessage message)
     {
-        var id = $"alert-{message.News.Incidents[0].BeganMs}-{message.News.UpTo}";
-        var stable = message.News.Flapping.Values.FirstOrDefault(static news => news.Trend != Trend.Flapping);
+        var id = $"alert-{message.Pending.Incidents[0].BeganMs}-{message.Pending.UpTo}";
+        var stable =
+            message.Pending.Flapping.Values.FirstOrDefault(static notification => notification.Trend != Trend.Flapping);
         return stable is null ? id : $"{id}-{stable.Incident.Subject}";
     }
 
@@ -252,19 +255,19 @@ internal sealed class Notifier(
         var (message, answer) = await OfferAsync(whole, stopping);
         if (answer.IsCutOff)
             return;
-        var record = RecordOf(answer.IsOk ? message.News.UpTo : 0);
+        var record = RecordOf(answer.IsOk ? message.Pending.UpTo : 0);
         record.SentMs = NowMs;
         record.Title = message.Summary;
         record.Error = answer.Error;
         if (answer.IsOk)
         {
-            _newsSince = null;
+            _pendingSince = null;
             _backOff = null;
             _refused = null;
             if (IsForPeople)
             {
-                _families.NoteSent(message.News);
-                _flapping.NoteSent(message.News);
+                _families.NoteSent(message.Pending);
+                _flapping.NoteSent(message.Pending);
             }
         }
         else
@@ -289,8 +292,8 @@ internal sealed class Notifier(
 
         var doubled = _backOff?.Wait * 2 ?? Together;
         var wait = TimeSpan.FromTicks(Math.Clamp(doubled.Ticks, asked.Ticks, LongestWait.Ticks));
-        _newsSince = time.GetTimestamp();
-        _backOff = (_newsSince.Value, wait);
+        _pendingSince = time.GetTimestamp();
+        _backOff = (_pendingSince.Value, wait);
         logger.AlertFailed(to.ToString(), answer.Error, wait.TotalSeconds);
     }
 
@@ -299,10 +302,10 @@ internal sealed class Notifier(
     /// nodes were the sender, so restarts do not postpone a message. It is too short if this node's clock is behind, so
     /// <see cref="MustWait"/> has a timer of its own too.
     /// </summary>
-    private TimeSpan WaitedByLog(AlertNews news, AlertState state)
+    private TimeSpan WaitedByLog(PendingNotifications pending, AlertState state)
     {
-        var eventMs = news.FindUrgent().Min(incident =>
-            news.IsNew(incident) ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
+        var eventMs = pending.FindUrgent().Min(incident =>
+            pending.IsNew(incident) ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == to.Hash)?.SentMs ?? 0;
         return TimeSpan.FromMilliseconds(NowMs - Math.Max(eventMs, sentMs));
     }

@@ -77,8 +77,9 @@ internal sealed class Reconciler
             _neededSince[(change.Key, change.Step)] = since;
 
             // A stale node may believe that a job is still its own, and its commands could still reach the log.
-            var isOwnNews = change.Step == Step.Begin && ProblemKinds.Of(change.Found).Reporter == Reporter.ItsNode;
-            var mayPropose = isOwnNews || (cluster.IsUpToDate && isUpToDate());
+            var needsOwnNotification =
+                change.Step == Step.Begin && ProblemKinds.Of(change.Found).Reporter == Reporter.ItsNode;
+            var mayPropose = needsOwnNotification || (cluster.IsUpToDate && isUpToDate());
             if (mayPropose && _scope.Time.GetElapsedTime(since) >= change.Delay)
                 await ProposeAsync(change);
         }
@@ -189,13 +190,13 @@ internal sealed class Reconciler
 
         // An incident that only paused runs have kept open alerts again at any count.
         var wasSuspended = found.ActiveCount is not null && reported.Count == 0;
-        var isNews = ProblemKinds.Of(found).IsNews?.Invoke(found, reported) == true;
+        var needsNotification = ProblemKinds.Of(found).NeedsNotification?.Invoke(found, reported) == true;
         var count = found.ProblemCount ?? found.Count;
 
         // Each periodic task is a job of its own, so somebody must hear that further ones are in trouble.
         var hasGrown = found is { Type: not null } or { Rest: true } && count > reported.Count
             && _scope.NowMs - stored.BeganMs >= GrowthIsToldAfter.TotalMilliseconds;
-        if (isNews || wasSuspended || hasGrown || Findings.IsMuchWorse(count, reported.Count))
+        if (needsNotification || wasSuspended || hasGrown || Findings.IsMuchWorse(count, reported.Count))
             return Step.Replace;
         return stored.Kind.FollowsDetail() && found.Detail != reported.Detail ? Step.Update : null;
     }

@@ -8,7 +8,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Makes open incidents news again: after remind_after, and if further times have become outstanding. A node that
+/// Reports open incidents again: after remind_after, and if further times have become outstanding. A node that
 /// sends alerts does this. The log has the time of the last reminder, so another node can take over.
 /// </summary>
 internal sealed class Reminders(
@@ -17,7 +17,8 @@ internal sealed class Reminders(
     private static readonly TimeSpan FirstWait = TimeSpan.FromHours(1);
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
-    // By the latest news of each incident: the outstanding runs when this node first saw that news delivered.
+    // By the latest notification of each incident: the outstanding runs when this node first saw that notification
+    // delivered.
     private Dictionary<long, long> _reportedCounts = [];
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
@@ -31,21 +32,21 @@ internal sealed class Reminders(
         // An incident needs no reminder while its latest event has not reached any address.
         var received = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
         Incident[] known =
-            [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= received)];
+            [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNotification() <= received)];
         _reportedCounts = known.ToDictionary(
-            Incidents.LastNews,
-            incident => _reportedCounts.GetValueOrDefault(incident.LastNews(), incident.Outstanding));
+            Incidents.LastNotification,
+            incident => _reportedCounts.GetValueOrDefault(incident.LastNotification(), incident.Outstanding));
         var due = known.Where(incident => IsDue(incident, nowMs));
-        var command = new RemindIncidents { NowMs = nowMs, News = { due.Select(Incidents.LastNews) } };
+        var command = new RemindIncidents { NowMs = nowMs, News = { due.Select(Incidents.LastNotification) } };
         if (command.News.Count > 0)
             await replica.ProposeAsync(TaskCommands.EncodeRemind(command));
     }
 
     /// <summary>
     /// Further outstanding times wait an hour longer than the incident had lasted at its last message. So the waits are
-    /// 1, 2, 4 and so on hours, on whichever node. The news of a node's incident is a new fact, and waits an hour.
+    /// 1, 2, 4 and so on hours, on whichever node. A notification about a node is a new fact, and waits an hour.
     /// </summary>
-    private static TimeSpan WaitForFurtherNews(Incident incident)
+    private static TimeSpan WaitForReminder(Incident incident)
     {
         if (incident.Kind != IncidentKind.RunsOutstanding)
             return FirstWait;
@@ -56,8 +57,8 @@ internal sealed class Reminders(
     private bool IsDue(Incident incident, long nowMs)
     {
         var silence = TimeSpan.FromMilliseconds(nowMs - Math.Max(incident.BeganMs, incident.RenewedMs));
-        var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _reportedCounts[incident.LastNews()]);
-        if (incident.HasNews && (silence >= WaitForFurtherNews(incident) || isMuchWorse))
+        var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _reportedCounts[incident.LastNotification()]);
+        if (incident.HasNews && (silence >= WaitForReminder(incident) || isMuchWorse))
             return true;
 
         var areRemindersOn = options.RemindAfter != TimeSpan.Zero;

@@ -84,17 +84,17 @@ internal sealed class TaskAlert
 
     private Wording Label => AlertMessages.Task(_incident.Name, _incident.Subject, Title);
 
-    private TaskNews End => IsOutstanding
-        ? HasCaughtUp ? TaskNews.CaughtUp : TaskNews.NothingOutstanding
-        : _incident.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered;
+    private NotificationKind End => IsOutstanding
+        ? HasCaughtUp ? NotificationKind.CaughtUp : NotificationKind.NothingOutstanding
+        : _incident.Dismissed ? NotificationKind.Dismissed : NotificationKind.Recovered;
 
     /// <summary>What a summary says. A failure that has come and gone since the last message is named twice.</summary>
-    public IEnumerable<TaskNews> Summarize(bool isNew)
+    public IEnumerable<NotificationKind> Summarize(bool isNew)
     {
         if (isNew && !IsOutstanding)
-            yield return Own.Cause == RunCauses.Retrying ? TaskNews.Retrying : TaskNews.Failed;
+            yield return Own.Cause == RunCauses.Retrying ? NotificationKind.Retrying : NotificationKind.Failed;
         else if (!IsOver)
-            yield return IsOutstanding ? TaskNews.Outstanding : TaskNews.StillFailing;
+            yield return IsOutstanding ? NotificationKind.Outstanding : NotificationKind.StillFailing;
         if (IsOver)
             yield return End;
     }
@@ -119,13 +119,13 @@ internal sealed class TaskAlert
     }
 
     /// <summary>The words for a task that is flapping, or has become stable.</summary>
-    public Message ToMessage(UnsteadyNews news)
+    public Message ToMessage(FlappingNotification notification)
     {
-        var title = FlappingMessages.Title(news.Trend, [Label]);
-        var lastRuns = FlappingMessages.LastRuns(news.Trend, news.Runs, news.Failures);
+        var title = FlappingMessages.Title(notification.Trend, [Label]);
+        var lastRuns = FlappingMessages.LastRuns(notification.Trend, notification.Runs, notification.Failures);
         if (IsOver)
         {
-            var latest = news.Trend == Trend.Flapping ? FlappingMessages.LatestHasSucceeded : null;
+            var latest = notification.Trend == Trend.Flapping ? FlappingMessages.LatestHasSucceeded : null;
             return new(title, Wording.Sentences(lastRuns, latest, DescribeUnresolved()));
         }
 

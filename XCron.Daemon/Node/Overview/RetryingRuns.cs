@@ -29,12 +29,14 @@ internal sealed class RetryingRuns(
             return query.AlsoSuspended ? FindWithWorker(task) : null;
         if (unsent.Run is not { IsFailing: true } run)
             return null;
-        var isOwnNews = task.Definition.Type != TaskType.Periodic || IsOwnNews(task, unsent);
+        var needsOwnNotification = task.Definition.Type != TaskType.Periodic || NeedsOwnNotification(task, unsent);
         if (isPaused)
-            return isOwnNews ? new(unsent.SinceMs, IsProblem: false) { IsSuspended = true, IsPaused = true } : null;
+            return needsOwnNotification
+                ? new(unsent.SinceMs, IsProblem: false) { IsSuspended = true, IsPaused = true }
+                : null;
 
         // Such a run is counted with its family. It has no age, so it neither begins an alert nor keeps one open.
-        if (!isOwnNews)
+        if (!needsOwnNotification)
             return query.IsByEndpoint ? null : new(nowMs, IsProblem: false) { Last = run.LastAttempt };
 
         // After the resume of its queue, the run has all of its retry.for again.
@@ -71,7 +73,7 @@ internal sealed class RetryingRuns(
     /// For a periodic task. If it is failing, that is its problem already. A task that is due each minute soon is, so
     /// its retries count only when they have lasted.
     /// </summary>
-    private bool IsOwnNews(in TaskFrame task, UnsentRun unsent) =>
+    private bool NeedsOwnNotification(in TaskFrame task, UnsentRun unsent) =>
         HasLasted(unsent.SinceMs) && !task.ToRecord(queue: null).HasFailed;
 
     private bool IsProblem(in TaskFrame task, UnsentRun unsent, ServiceHealth service)

@@ -167,7 +167,7 @@ internal sealed class Handover(
     {
         lock (_gate)
         {
-            if (_table.IsNews(service, sample))
+            if (_table.NeedsNotification(service, sample))
                 return false;
             Note(service, sample);
             return true;
@@ -215,7 +215,7 @@ internal sealed class Handover(
             HashSet<NodeId> heard = [.. asked];
             foreach (var (service, sample) in samples)
             {
-                if (_table.IsNews(service, sample))
+                if (_table.NeedsNotification(service, sample))
                     Suspects.Add(new Suspect(service));
                 if (!sample.Reaching.Contains(self.Node))
                     continue;

@@ -35,12 +35,12 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         _all.Select(static pair => new Reachability(pair.Key, pair.Value.Known));
 
     /// <summary>Whether a single sample says something new. It must then be confirmed before it is noted.</summary>
-    public bool IsNews(Service service, Sample sample)
+    public bool NeedsNotification(Service service, Sample sample)
     {
         if (!_all.TryGetValue(service, out var row))
             return !sample.AtFault.IsEmpty && HasRoomFor(sample);
 
-        // It is no news that this node reaches the service again, because the row's proof decides that.
+        // That this node reaches the service again needs no report, because the row's proof decides that.
         return !sample.AtFault.IsSubsetOf(row.Known.Missing)
             || !sample.Reaching.Remove(self).IsSubsetOf(row.Known.Reaching);
     }
@@ -49,7 +49,7 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
     {
         if (!_all.TryGetValue(service, out var row))
         {
-            if (!IsNews(service, sample))
+            if (!NeedsNotification(service, sample))
                 return;
             row = new Row { Proof = ProofFor(service) };
             _all[service] = row;

@@ -11,15 +11,17 @@ internal sealed class AlertDeliveries
     /// <summary>How many of the last messages are kept for users.</summary>
     public const int MaxMessages = 20;
 
-    // For the hash of each alert address, the last news that the address has received.
+    // For the hash of each alert address, the last notification that the address has received.
     private readonly SortedDictionary<ulong, long> _received = [];
     private readonly Queue<RecordAlert> _messages = [];
     private AlertRoute[] _routes = [];
 
-    /// <summary>The last news that all addresses have received. Without an address, all news is delivered.</summary>
+    /// <summary>
+    /// The last notification that all addresses have received. Without an address, all notifications are delivered.
+    /// </summary>
     public long ToAll => _received.Count == 0 ? long.MaxValue : _received.Values.Min();
 
-    /// <summary>The last news that at least one address has received.</summary>
+    /// <summary>The last notification that at least one address has received.</summary>
     public long ToAny => _received.Count == 0 ? long.MaxValue : _received.Values.Max();
 
     public void WriteTo(AlertState state)
@@ -41,8 +43,8 @@ internal sealed class AlertDeliveries
 
     public void Record(RecordAlert alert)
     {
-        // The first addresses must get all news from here on, also of incidents that end before any node sends.
-        // Commands from before the cluster version 0.5 have no node id.
+        // The first addresses must get all notifications from here on, also of incidents that end before any node
+        // sends. Commands from before the cluster version 0.5 have no node id.
         if (_received.Count == 0 && alert.NodeId != 0)
         {
             foreach (var first in alert.Configured.Where(static address => address != AlertTurns.Heartbeat))

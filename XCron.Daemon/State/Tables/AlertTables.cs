@@ -28,7 +28,7 @@ internal sealed class AlertTables
     {
         lock (_lock)
         {
-            var state = new AlertState { News = Incidents.LastNews, Incidents = { Incidents.All } };
+            var state = new AlertState { News = Incidents.LastNotification, Incidents = { Incidents.All } };
             _deliveries.WriteTo(state);
             return state;
         }
@@ -49,11 +49,12 @@ internal sealed class AlertTables
         {
             var open = Incidents.FindOpen(key);
             if (open is not null && report.Replaces)
-                Incidents.End(open, report.NowMs, isNews: false);
+                Incidents.End(open, report.NowMs, needsNotification: false);
             if ((open is null || report.Replaces) && !report.Over)
                 Incidents.Begin(key, report.Host, report.NowMs, report.Detail, report.Finding);
             else if (open is not null && report.Over)
-                Incidents.End(new Incident(open) { Detail = report.Detail }, report.NowMs, isNews: !report.IsQuiet);
+                Incidents.End(
+                    new Incident(open) { Detail = report.Detail }, report.NowMs, needsNotification: !report.IsQuiet);
             else if (open is not null && report.Kind.FollowsDetail() && open.Detail != report.Detail)
                 Incidents.Update(new(open) { Detail = report.Detail, Finding = report.Finding, HasNews = true });
         }
@@ -63,9 +64,10 @@ internal sealed class AlertTables
 
     public ApplyResult Apply(RemindIncidents remind)
     {
-        // An incident that has had further news since the proposer read it needs no reminder.
-        var news = remind.News.ToHashSet();
-        var due = Incidents.All.Where(incident => incident.Closed == 0 && news.Contains(incident.LastNews())).ToArray();
+        // An incident that has had further notifications since the proposer read it needs no reminder.
+        var notifications = remind.News.ToHashSet();
+        var due = Incidents.All.Where(
+            incident => incident.Closed == 0 && notifications.Contains(incident.LastNotification())).ToArray();
         lock (_lock)
         {
             foreach (var open in due)

@@ -90,7 +90,8 @@ internal static class AlertTurns
         if (usable.Length > 0)
             return usable.All(static route => route.Error.Length > 0) ? usable[^1].Error : "";
 
-        // No live node has the address. That is an error only if there is news that the address has not received.
+        // No live node has the address. That is an error only if there is a notification that the address has not
+        // received.
         var isUpToDate = state.Addresses.Any(known => known.Hash == address && known.Told == state.News);
         return isUpToDate ? "" : "no running node has this address";
     }

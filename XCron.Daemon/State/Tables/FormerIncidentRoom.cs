@@ -65,8 +65,8 @@ internal sealed class FormerIncidentRoom
     private Incident? FindReplaceable(bool wasFailing)
     {
         var delivered = _deliveries.ToAny;
-        var reported = _table.All.Where(incident => incident.IsOfTask() && incident.LastNews() <= delivered);
-        var finished = _table.Finished.Where(incident => incident.LastNews() <= delivered);
+        var reported = _table.All.Where(incident => incident.IsOfTask() && incident.LastNotification() <= delivered);
+        var finished = _table.Finished.Where(incident => incident.LastNotification() <= delivered);
 
         // A task that keeps failing gets room only after a flood of finished tasks. Otherwise, such tasks would replace
         // each other, and be reported again and again.
@@ -78,14 +78,14 @@ internal sealed class FormerIncidentRoom
         if (finished.FirstOrDefault() is { } oldestFinished)
             return oldestFinished;
 
-        // No two incidents share a number of news. That usually saves counting the reported incidents.
-        var mostUnreported = Math.Max(0, _table.LastNews - delivered);
+        // Notification numbers are unique across incidents. That usually saves counting the reported incidents.
+        var mostUnreported = Math.Max(0, _table.LastNotification - delivered);
         return _table.TaskCount - mostUnreported > Half ? reported.First() : OldestIfOverHalf(reported);
     }
 
     private void EndOverflowIfHalfIsFree(Incident removed)
     {
         if (removed.IsOfTask() && _table.TaskCount <= Half && _table.FindOpen(Overflow) is { } overflow)
-            _table.End(overflow, nowMs: 0, isNews: false);
+            _table.End(overflow, nowMs: 0, needsNotification: false);
     }
 }

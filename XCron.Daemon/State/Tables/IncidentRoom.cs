@@ -39,7 +39,8 @@ internal sealed class IncidentRoom(IncidentTable table, AlertDeliveries deliveri
     private bool TryMakeRoom()
     {
         if (_fullAt != table.Revision
-            && table.Finished.FirstOrDefault(incident => incident.LastNews() <= deliveries.ToAny) is { } replaced)
+            && table.Finished.FirstOrDefault(
+                incident => incident.LastNotification() <= deliveries.ToAny) is { } replaced)
         {
             table.Remove(replaced);
             return true;

@@ -7,11 +7,12 @@ namespace XCron.Daemon.State.Tables;
 /// <summary>What an incident is about. The table has at most one incident for a key.</summary>
 internal readonly record struct IncidentKey(IncidentKind Kind, ulong Subject);
 
-/// <summary>Stores the incidents for which alerts are sent, and numbers their news. Not thread-safe.</summary>
+/// <summary>Stores the incidents for which alerts are sent, and numbers their notifications. Not thread-safe.</summary>
 /// <remarks>
 /// An incident is open from <see cref="Begin"/> to <see cref="End"/>. It then stays as ended, until all addresses have
-/// received its end. The beginning, each reminder and the end are "news". For example, a task fails on Monday (news 7)
-/// and succeeds on Tuesday (news 8). An address that has received news 7 still needs news 8.
+/// received its end. The beginning, each reminder and the end are notifications. For example, a task fails on Monday
+/// (notification 7) and succeeds on Tuesday (notification 8). An address that has received notification 7 still needs
+/// notification 8.
 /// </remarks>
 internal sealed class IncidentTable(AlertDeliveries deliveries)
 {
@@ -37,7 +38,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     /// <summary>How many incidents are about tasks.</summary>
     public int TaskCount { get; private set; }
 
-    public long LastNews { get; private set; }
+    public long LastNotification { get; private set; }
 
     /// <summary>Rises whenever an incident begins, becomes final, ends, is removed, or may have been sent.</summary>
     public long Revision { get; private set; }
@@ -68,13 +69,13 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
         foreach (var incident in state.Incidents)
         {
             RequireKnown(incident.Kind);
-            if (incident.Opened <= last || incident.LastNews() > state.News || Contains(incident.Key()))
+            if (incident.Opened <= last || incident.LastNotification() > state.News || Contains(incident.Key()))
                 throw new InvalidDataException($"Incident {incident.Opened} of the snapshot is out of its order.");
             Update(incident);
             last = incident.Opened;
         }
 
-        LastNews = state.News;
+        LastNotification = state.News;
     }
 
     /// <summary>
@@ -85,7 +86,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
     {
         var incident = new Incident
         {
-            Opened = ++LastNews,
+            Opened = ++LastNotification,
             Kind = key.Kind,
             Subject = key.Subject,
             Name = name,
@@ -108,7 +109,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
         return incident;
     }
 
-    /// <summary>Stores a changed copy of an incident. The change is no news.</summary>
+    /// <summary>Stores a changed copy of an incident. The change needs no notification.</summary>
     public void Update(Incident changed)
     {
         var before = _byKey.GetValueOrDefault(changed.Key());
@@ -124,17 +125,17 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
             _finished.Remove(changed.Opened);
     }
 
-    /// <summary>An open incident stays open, and becomes news again.</summary>
+    /// <summary>An open incident stays open, and is reported again.</summary>
     public void Renew(Incident open, long nowMs) =>
-        Update(new Incident(open) { Renewed = ++LastNews, RenewedMs = nowMs, HasNews = false });
+        Update(new Incident(open) { Renewed = ++LastNotification, RenewedMs = nowMs, HasNews = false });
 
     /// <summary>From open to ended, or to none if no address is left to tell.</summary>
-    public void End(Incident open, long nowMs, bool isNews)
+    public void End(Incident open, long nowMs, bool needsNotification)
     {
         var ended = new Incident(open)
         {
-            // An end that is no news reuses the number of the beginning, so there is nothing more to send.
-            Closed = isNews ? ++LastNews : open.Opened,
+            // When closing without a notification, reuse the opening number so that nothing is left to send.
+            Closed = needsNotification ? ++LastNotification : open.Opened,
             EndedMs = nowMs,
             Renewed = 0,
             RenewedMs = 0,
@@ -154,7 +155,7 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
             Remove(ended);
     }
 
-    /// <summary>From any state to none, without news.</summary>
+    /// <summary>From any state to none, without a notification.</summary>
     public void Remove(Incident incident)
     {
         _byBeginning.Remove(incident.Opened);
@@ -179,5 +180,6 @@ internal sealed class IncidentTable(AlertDeliveries deliveries)
             _familyCounts.Remove(key);
     }
 
-    private bool IsEndDelivered(Incident incident) => incident.Closed != 0 && incident.LastNews() <= deliveries.ToAll;
+    private bool IsEndDelivered(Incident incident) =>
+        incident.Closed != 0 && incident.LastNotification() <= deliveries.ToAll;
 }

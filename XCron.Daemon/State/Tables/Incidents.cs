@@ -12,7 +12,7 @@ internal static class Incidents
     /// The table numbers each event that needs an alert. This is the number of the incident's latest event: its
     /// beginning, its last reminder or its end.
     /// </summary>
-    public static long LastNews(this Incident incident) =>
+    public static long LastNotification(this Incident incident) =>
         Math.Max(incident.Opened, Math.Max(incident.Renewed, incident.Closed));
 
     public static IncidentKey Key(this Incident incident) => new(incident.Kind, incident.Subject);

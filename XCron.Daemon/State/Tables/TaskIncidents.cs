@@ -38,7 +38,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
         if (run.Status == RunStatus.Ok)
         {
             if (open is not null && !task.HasFailed)
-                End(open, run.EndMs, isNews: run.HasOwnBody || !FailsQuietly(task));
+                End(open, run.EndMs, needsNotification: run.HasOwnBody || !FailsQuietly(task));
             return;
         }
 
@@ -46,7 +46,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
         // it does not fail quietly, but the failures of its other runs still stay out of the incident.
         var laterRunCanMakeUp = !run.HasOwnBody && task.Ledger is { Terms.OnlyLatest: true };
         if (FailsQuietly(task))
-            End(open, run.EndMs, isNews: false);
+            End(open, run.EndMs, needsNotification: false);
         else if (!laterRunCanMakeUp)
             Fail(task, run, wasFailing, version);
     }
@@ -71,9 +71,9 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
 
         var failure = AlertedFailureOf(after);
         if (FailsQuietly(after))
-            End(open, nowMs, isNews: false);
+            End(open, nowMs, needsNotification: false);
         else if (failure is null && before.HasFailed)
-            End(new Incident(open) { Dismissed = true }, nowMs, isNews: true);
+            End(new Incident(open) { Dismissed = true }, nowMs, needsNotification: true);
         else if (failure is not null && failure.Sequence != AlertedFailureOf(before)?.Sequence)
             Update(Describe(open, failure, version));
     }
@@ -92,8 +92,8 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
         var nowMs = after.Ledger?.ChangedMs ?? 0;
         if (has.Count == 0)
         {
-            // The end is no news if the task has only lost its watch, or has switched its alerts off.
-            End(open, nowMs, isNews: after.Ledger is not null && !after.Definition.IsWithoutAlert);
+            // The end needs no notification if the task has only lost its watch, or has switched its alerts off.
+            End(open, nowMs, needsNotification: after.Ledger is not null && !after.Definition.IsWithoutAlert);
             return;
         }
 
@@ -121,8 +121,8 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
     /// <summary>The end of a deleted task is not reported. The failure of its last run still can be.</summary>
     public void TaskGone(TaskId id)
     {
-        End(table.FindOpen(FailureKey(id)), nowMs: 0, isNews: false);
-        End(table.FindOpen(DebtKey(id)), nowMs: 0, isNews: false);
+        End(table.FindOpen(FailureKey(id)), nowMs: 0, needsNotification: false);
+        End(table.FindOpen(DebtKey(id)), nowMs: 0, needsNotification: false);
     }
 
     private static IncidentKey FailureKey(TaskId id) => new(IncidentKind.TaskFailing, (ulong)id.Value);
@@ -165,7 +165,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
             incident.Count++;
             incident.Final = incident.IsOfTask() && task.IsFinished;
 
-            // It becomes news again in two cases. With endless retries, the last message may have said that xcron is
+            // It is reported again in two cases. With endless retries, the last message may have said that xcron is
             // still trying, and now a person is needed. Or the last message was about other work, because one of the
             // two runs has its own body.
             var isOtherWork = !wasFailing && task.OwnBodies is not null;
@@ -182,11 +182,11 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
             table.Update(changed);
     }
 
-    private void End(Incident? open, long nowMs, bool isNews)
+    private void End(Incident? open, long nowMs, bool needsNotification)
     {
         if (open is null)
             return;
         lock (changes)
-            table.End(open, nowMs, isNews);
+            table.End(open, nowMs, needsNotification);
     }
 }

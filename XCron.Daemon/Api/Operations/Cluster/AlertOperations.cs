@@ -44,7 +44,7 @@ internal sealed class ListAlertsOperation(
             .Where(static one => one.Closed == 0 && !one.IsShare() && !ProblemKinds.Of(one.ToFinding()).IsPast)
             .Reverse().ToArray();
         var targets = sender.AlertTargets();
-        var families = FamilyNews.Of(open, state.Tasks);
+        var families = FamilyNotification.Of(open, state.Tasks);
         Finding[] current = [.. NodeFinder.Find(clusterView.Read(), scope)];
         return new AlertListResponse
         {

@@ -12,25 +12,27 @@ namespace XCron.Daemon.Node.Alerts;
 /// names, such as order/abc/cancel and order/xyz/cancel, to show which part is an id.</param>
 /// <param name="Flapping">By the id of the task. It takes the place of the events of that task's failure.</param>
 /// <param name="Received">The last event that the address has received. Null for a new address.</param>
-/// <param name="UpTo">The last event that it has received once it has this news.</param>
-internal sealed record AlertNews(
-    Incident[] Incidents, Incident[] All, Dictionary<ulong, UnsteadyNews> Flapping, long? Received, long UpTo)
+/// <param name="UpTo">The last event that it has received once it has these notifications.</param>
+internal sealed record PendingNotifications(
+    Incident[] Incidents, Incident[] All, Dictionary<ulong, FlappingNotification> Flapping, long? Received, long UpTo)
 {
     /// <summary>A new address receives all open incidents.</summary>
-    public static AlertNews Of(Incident[] all, long? received, long upTo, IEnumerable<UnsteadyNews> flapping)
+    public static PendingNotifications Of(
+        Incident[] all, long? received, long upTo, IEnumerable<FlappingNotification> flapping)
     {
-        var news = new AlertNews([], all, flapping.ToDictionary(static one => one.Incident.Subject), received, upTo);
+        var pending = new PendingNotifications(
+            [], all, flapping.ToDictionary(static one => one.Incident.Subject), received, upTo);
         var events = all
-            .Where(incident => received is null ? incident.Closed == 0 : incident.LastNews() > received)
-            .Where(incident => news.FlappingOf(incident) is null)
-            .Concat(news.Flapping.Values.Select(static one => one.Incident));
+            .Where(incident => received is null ? incident.Closed == 0 : incident.LastNotification() > received)
+            .Where(incident => pending.FlappingOf(incident) is null)
+            .Concat(pending.Flapping.Values.Select(static one => one.Incident));
 
         // Long lists are cut, so the most important come first, and false sorts before true. Open incidents precede
         // ended ones. Within each: nodes, outstanding times, failures, and last the failures of tasks that have no due
         // time left.
         var sorted = events.OrderBy(static one =>
             (AlertMessage.IsOver(one), one.IsOfTask(), one.Kind == IncidentKind.TaskFailing, one.Final));
-        return news with { Incidents = [.. sorted] };
+        return pending with { Incidents = [.. sorted] };
     }
 
     /// <summary>The incidents that are a reason to send a message. The others are only taken along.</summary>
@@ -39,6 +41,6 @@ internal sealed record AlertNews(
     /// <summary>Whether the address has not heard of the incident yet.</summary>
     public bool IsNew(Incident incident) => incident.Opened > (Received ?? 0);
 
-    public UnsteadyNews? FlappingOf(Incident incident) =>
+    public FlappingNotification? FlappingOf(Incident incident) =>
         incident.Kind == IncidentKind.TaskFailing ? Flapping.GetValueOrDefault(incident.Subject) : null;
 }
