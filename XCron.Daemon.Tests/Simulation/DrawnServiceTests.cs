@@ -1,6 +1,6 @@
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>The budget and the brakes on random services, against the same firing without them.</summary>
+/// <summary>The budget and the adaptive limits on random services, against the same firing without them.</summary>
 [Category("Slow")]
 internal sealed class DrawnServiceTests
 {

@@ -38,8 +38,8 @@ internal sealed class FiringOptions
     public SlotLimits Slots => new(MaxConcurrent, MaxPerHost, SpareSlots);
 
     /// <summary>
-    /// Whether the budget for retries and the brake protect the called services. Only a simulation switches them off,
-    /// to compare the results.
+    /// Whether the budget for retries and the adaptive limit protect the called services. Only a simulation switches
+    /// them off, to compare the results.
     /// </summary>
     public bool SparesServices { get; init; } = true;
 

@@ -153,7 +153,7 @@ internal sealed class AttemptMaker(
         ? new(KindOf(made, permit), SlowCalls.SeenTimeoutMs(permit.Definition.TimeoutMs))
         : default;
 
-    /// <summary>What an answer says about the health of the service, for its budgets and brakes.</summary>
+    /// <summary>What an answer says about the health of the service, for its budgets and adaptive limits.</summary>
     private static ReplyKind KindOf(SendOutcome.Made made, SendPermit permit) => made.Answer switch
     {
         { IsOk: true } => permit.Record.Run!.Job is null ? ReplyKind.Success : ReplyKind.JobTaken,

@@ -19,7 +19,7 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>Its number in the order in which attempts came to its target. The numbers wrap around.</summary>
     public int Arrival { get; init; }
 
-    /// <summary>What the brake knows about its request. Null until it has a slot.</summary>
+    /// <summary>What the adaptive limit knows about its request. Null until it has a slot.</summary>
     public BegunRequest? Request { get; init; }
 
     /// <summary>How many more slots it takes because its body is large.</summary>

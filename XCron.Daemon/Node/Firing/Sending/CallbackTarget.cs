@@ -135,7 +135,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     }
 
     /// <summary>Of the lanes that may begin a request, returns the one with the fewest in flight.</summary>
-    private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool obeysBrake)
+    private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool obeysLimit)
     {
         LaneAttempts? next = null;
         TakenSlots? taken = null;
@@ -147,7 +147,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
                 continue;
             if (next is not null && attempts.InFlight + attempts.Stuck >= next.InFlight + next.Stuck)
                 continue;
-            if (obeysBrake && lane.Endpoint.IsBraking(lane))
+            if (obeysLimit && lane.Endpoint.IsBraking(lane))
                 continue;
             if (lane.Kind == LaneKind.Retry && attempts.QueueSlots == 0 && WouldOvertakeFirstAttempt(attempts))
                 continue;

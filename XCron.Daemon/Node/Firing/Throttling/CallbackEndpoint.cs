@@ -2,7 +2,7 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
 /// An endpoint is one path of a target, with ids replaced: /orders/17 and /orders/18 are the same endpoint. This has
-/// what the node has learned about it: its brakes, its retry budgets, and whether it hangs or is down.
+/// what the node has learned about it: its adaptive limits, its retry budgets, and whether it hangs or is down.
 /// </summary>
 /// <remarks>
 /// Only <see cref="Endpoints"/> changes it, under its lock. The dispatcher and the timing loop read single values
@@ -19,8 +19,8 @@ internal sealed class CallbackEndpoint
     // By the name of their queue, which is empty for none.
     private readonly Dictionary<string, Retries> _retries = new(StringComparer.Ordinal);
 
-    // A second brake, which limits only ordinary retries. It learns from the errors of a gateway.
-    private readonly GatewayBrake _gateway;
+    // A second adaptive limit, driven by gateway errors. Applies only to ordinary retries.
+    private readonly GatewayConcurrencyLimit _gateway;
 
     private int _retriesInFlight;
     private double _heldUntilMs;
@@ -30,8 +30,8 @@ internal sealed class CallbackEndpoint
     {
         Id = id;
         IsShared = isShared;
-        Brake = new Brake(maxAtOnce);
-        _gateway = new GatewayBrake(maxAtOnce);
+        AdaptiveConcurrencyLimit = new AdaptiveConcurrencyLimit(maxAtOnce);
+        _gateway = new GatewayConcurrencyLimit(maxAtOnce);
         Plain = new Lane(this, LaneKind.Plain);
         First = new Lane(this, LaneKind.First);
     }
@@ -41,13 +41,15 @@ internal sealed class CallbackEndpoint
     /// <summary>Whether it stands for all paths of its target that have found no room for their own.</summary>
     public bool IsShared { get; }
 
-    /// <summary>The attempts that no brake limits: those without retry.for, or brought forward by a person.</summary>
+    /// <summary>
+    /// The attempts that no adaptive limit applies to: those without retry.for, or brought forward by a person.
+    /// </summary>
     public Lane Plain { get; }
 
     /// <summary>The first attempts of tasks with retry.for. Their retries are in <see cref="RetriesOf"/>.</summary>
     public Lane First { get; }
 
-    public Brake Brake { get; }
+    public AdaptiveConcurrencyLimit AdaptiveConcurrencyLimit { get; }
 
     public TimeoutWatch AllRequests { get; } = new();
 
@@ -68,14 +70,14 @@ internal sealed class CallbackEndpoint
 
     private int InFlight => Plain.InFlight + First.InFlight + _retriesInFlight;
 
-    public bool IsLimited(double nowMs) => nowMs < _heldUntilMs || Brake.LimitsAt(nowMs);
+    public bool IsLimited(double nowMs) => nowMs < _heldUntilMs || AdaptiveConcurrencyLimit.LimitsAt(nowMs);
 
-    /// <summary>How many requests at once the brakes allow when one of this lane begins.</summary>
+    /// <summary>How many requests at once the adaptive limits allow when one of this lane begins.</summary>
     public int LimitOf(Lane lane) => lane.Kind switch
     {
         LaneKind.Plain => int.MaxValue,
-        LaneKind.First or LaneKind.Last => Brake.Allowed,
-        LaneKind.Retry => Math.Min(Brake.Allowed, _gateway.Brake.Allowed),
+        LaneKind.First or LaneKind.Last => AdaptiveConcurrencyLimit.Allowed,
+        LaneKind.Retry => Math.Min(AdaptiveConcurrencyLimit.Allowed, _gateway.AdaptiveConcurrencyLimit.Allowed),
     };
 
     /// <summary>
@@ -90,12 +92,12 @@ internal sealed class CallbackEndpoint
     {
         CountInFlight(lane, 1);
 
-        // Both brakes see every request, so they give it the same numbers.
-        _gateway.Brake.Begin(slots, InFlight, nowMs);
-        return Brake.Begin(slots, InFlight, nowMs);
+        // Both adaptive limits see every request, so they give it the same numbers.
+        _gateway.AdaptiveConcurrencyLimit.Begin(slots, InFlight, nowMs);
+        return AdaptiveConcurrencyLimit.Begin(slots, InFlight, nowMs);
     }
 
-    /// <summary>Counts a request that has ended or become slow, for the budget and the brakes.</summary>
+    /// <summary>Counts a request that has ended or become slow, for the budget and the adaptive limits.</summary>
     public void End(Lane lane, in BegunRequest request, in Reply reply, double nowMs)
     {
         CountInFlight(lane, -1);
@@ -105,7 +107,7 @@ internal sealed class CallbackEndpoint
             lane.Retries?.Budget.NoteFailure();
         if (reply.Kind is ReplyKind.Success or ReplyKind.JobTaken)
         {
-            Brake.Succeeded(request, reply.TimeoutMs, InFlight, nowMs);
+            AdaptiveConcurrencyLimit.Succeeded(request, reply.TimeoutMs, InFlight, nowMs);
             _gateway.Succeeded(request, InFlight, nowMs);
         }
 
@@ -117,7 +119,7 @@ internal sealed class CallbackEndpoint
         }
 
         if (reply.Kind == ReplyKind.Timeout)
-            Brake.TimedOut(request, nowMs);
+            AdaptiveConcurrencyLimit.TimedOut(request, nowMs);
     }
 
     /// <summary>Learns whether the endpoint hangs or is down.</summary>

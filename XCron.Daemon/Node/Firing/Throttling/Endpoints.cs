@@ -209,7 +209,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     /// <summary>
     /// The log has a success or a final answer, which another node may have got. A long job now earns retries for its
     /// owner, and the end of an outage for every node. A response that came close to its timeout shows that the service
-    /// queues, so this node brakes too.
+    /// queues, so this node limits its requests too.
     /// </summary>
     public void NoteAnswered(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned, bool endsOutage = false)
     {
@@ -221,7 +221,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         var earns = endsOwnJob || endsOutage;
         var timeoutMs = SlowCalls.SeenTimeoutMs(definition.TimeoutMs);
         var tookMs = run.EndMs - run.StartMs;
-        var wasSlow = open.Job is null && Brake.ShareOfTimeout * timeoutMs < tookMs && tookMs <= SlowCalls.SlowAfterMs;
+        var wasSlow = open.Job is null && AdaptiveConcurrencyLimit.ShareOfTimeout * timeoutMs < tookMs
+            && tookMs <= SlowCalls.SlowAfterMs;
         if (!earns && !wasSlow)
             return;
 
@@ -231,7 +232,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             if (Find(definition) is not { } endpoint)
                 return;
             if (wasSlow)
-                endpoint.Brake.Apply(timeoutMs, NowMs);
+                endpoint.AdaptiveConcurrencyLimit.Apply(timeoutMs, NowMs);
             mustNotify = earns && Earn(endpoint, task.Queue?.Name ?? "", NowMs);
         }
 

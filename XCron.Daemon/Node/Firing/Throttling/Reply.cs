@@ -30,7 +30,7 @@ internal enum ReplyKind
 
     /// <summary>
     /// The request goes on as one of the <see cref="SlowCalls"/>. It may hang or work, so it counts like a timeout for
-    /// the slots, and not for the brakes.
+    /// the slots, and not for the adaptive limits.
     /// </summary>
     Slow,
 }

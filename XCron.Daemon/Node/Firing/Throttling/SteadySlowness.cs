@@ -1,11 +1,11 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// Helps the <see cref="Brake"/> to distinguish a service that is always slow from one that queues requests. With half
-/// as many requests at once, a queue is half as long. Not thread-safe.
+/// Helps the <see cref="AdaptiveConcurrencyLimit"/> to distinguish a service that is always slow from one that queues
+/// requests. With half as many requests at once, a queue is half as long. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// With 64 requests at once, a response takes 8 s. The brake lowers the limit to 32. If responses now take 4 s, there
+/// With 64 requests at once, a response takes 8 s. The adaptive limit falls to 32. If responses now take 4 s, there
 /// was a queue. If four in a row still take about 8 s, the service is just slow, and braking does not help.
 /// </remarks>
 internal sealed class SteadySlowness
@@ -15,7 +15,7 @@ internal sealed class SteadySlowness
     /// <summary>Durations within this factor count as the same.</summary>
     private const double Tolerance = 1.25;
 
-    // The slow success with the most requests beside it since the brake was applied.
+    // The slow success with the most requests beside it since the adaptive limit was applied.
     private (int AtOnce, double TookMs) _busiest;
 
     // The successes in a row that were no faster than the busiest one, although they had half as many beside them.
@@ -29,9 +29,9 @@ internal sealed class SteadySlowness
     private double _trustedFromMs;
 
     /// <summary>Notes a slow success. Returns whether the service takes that long without a queue.</summary>
-    public bool Explains(in BegunRequest request, double tookMs, bool isBraked)
+    public bool Explains(in BegunRequest request, double tookMs, bool isLimited)
     {
-        if (!isBraked || request.AtOnce >= _busiest.AtOnce)
+        if (!isLimited || request.AtOnce >= _busiest.AtOnce)
             _busiest = (request.AtOnce, tookMs);
 
         var hadHalfTheLoad = 2 * request.AtOnce <= _busiest.AtOnce;

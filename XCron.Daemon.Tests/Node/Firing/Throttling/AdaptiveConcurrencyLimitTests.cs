@@ -3,23 +3,23 @@ using XCron.Daemon.Node.Firing.Throttling;
 namespace XCron.Daemon.Tests.Node.Firing.Throttling;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class BrakeTests
+internal sealed class AdaptiveConcurrencyLimitTests
 {
     private const int Slots = 64;
     private const int TimeoutMs = 1000;
 
-    private readonly Brake _brake = new(Slots);
+    private readonly AdaptiveConcurrencyLimit _limit = new(Slots);
     private readonly BegunRequest[] _requests;
 
-    public BrakeTests() =>
-        _requests = [.. Enumerable.Range(1, Slots).Select(atOnce => _brake.Begin(Slots, atOnce, 0))];
+    public AdaptiveConcurrencyLimitTests() =>
+        _requests = [.. Enumerable.Range(1, Slots).Select(atOnce => _limit.Begin(Slots, atOnce, 0))];
 
     [Test]
     public void Timeouts_alone_never_apply_it()
     {
         TimeOut(0, Slots);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Slots));
+        Assert.That(_limit.Limit, Is.EqualTo(Slots));
     }
 
     [Test]
@@ -27,7 +27,7 @@ internal sealed class BrakeTests
     {
         Succeed(0, 40, static number => 25 * (number + 1));
 
-        Assert.That(_brake.Limit, Is.EqualTo(30));
+        Assert.That(_limit.Limit, Is.EqualTo(30));
     }
 
     [Test]
@@ -35,62 +35,62 @@ internal sealed class BrakeTests
     {
         Succeed(0, Slots, static number => 850 + number);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Slots));
+        Assert.That(_limit.Limit, Is.EqualTo(Slots));
     }
 
     [Test]
     public void One_slow_success_among_quick_ones_limits_nothing()
     {
         Succeed(1, Slots, static _ => 10);
-        _brake.Succeeded(_requests[0], TimeoutMs, inFlight: 1, nowMs: 990);
+        _limit.Succeeded(_requests[0], TimeoutMs, inFlight: 1, nowMs: 990);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Slots));
+        Assert.That(_limit.Limit, Is.EqualTo(Slots));
     }
 
     [Test]
     public void Requests_that_time_out_in_a_queue_keep_their_places_until_successes_free_them()
     {
-        _brake.Apply(TimeoutMs, 900);
+        _limit.Apply(TimeoutMs, 900);
         TimeOut(0, Slots);
-        var flooded = _brake.Limit;
+        var flooded = _limit.Limit;
 
-        _brake.Succeeded(_brake.Begin(Slots, atOnce: 1, 5000), TimeoutMs, inFlight: 0, 5100);
+        _limit.Succeeded(_limit.Begin(Slots, atOnce: 1, 5000), TimeoutMs, inFlight: 0, 5100);
 
-        Assert.That((flooded, _brake.Limit), Is.EqualTo((1, 2)));
+        Assert.That((flooded, _limit.Limit), Is.EqualTo((1, 2)));
     }
 
     [Test]
     public void A_request_that_later_ones_have_overtaken_was_not_in_a_queue()
     {
-        _brake.Apply(TimeoutMs, 0);
+        _limit.Apply(TimeoutMs, 0);
         Succeed(Slots - 1, Slots, static _ => 10);
 
         TimeOut(0, Slots - 1);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Slots));
+        Assert.That(_limit.Limit, Is.EqualTo(Slots));
     }
 
     [TestCase(10_899, 1)]
     [TestCase(10_900, Slots)]
     public void It_is_released_ten_timeouts_after_the_last_slow_success(int atMs, int expected)
     {
-        _brake.Apply(TimeoutMs, 900);
+        _limit.Apply(TimeoutMs, 900);
         TimeOut(0, Slots);
 
-        _brake.Begin(Slots, atOnce: 1, atMs);
+        _limit.Begin(Slots, atOnce: 1, atMs);
 
-        Assert.That(_brake.Limit, Is.EqualTo(expected));
+        Assert.That(_limit.Limit, Is.EqualTo(expected));
     }
 
     private void Succeed(int first, int end, Func<int, double> endMs)
     {
         for (var number = first; number < end; number++)
-            _brake.Succeeded(_requests[number], TimeoutMs, inFlight: Slots - number - 1, endMs(number));
+            _limit.Succeeded(_requests[number], TimeoutMs, inFlight: Slots - number - 1, endMs(number));
     }
 
     private void TimeOut(int first, int end)
     {
         foreach (var request in _requests[first..end])
-            _brake.TimedOut(request, TimeoutMs);
+            _limit.TimedOut(request, TimeoutMs);
     }
 }

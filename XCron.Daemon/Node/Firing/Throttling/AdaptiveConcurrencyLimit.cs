@@ -3,8 +3,8 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// <summary>
 /// Limits how many requests go at once to a service that queues them. Such a service refuses nothing. Once its queue is
 /// so long that requests time out, all its work is wasted, so the limit must fall before that. The limit holds only
-/// while the brake is <em>applied</em>, which a slow success does for some time. A timeout alone never applies it.
-/// Times are the caller's milliseconds since its start, and never go back. Not thread-safe.
+/// while the adaptive limit is <em>applied</em>, which a slow success does for some time. A timeout alone never applies
+/// it. Times are the caller's milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// For example, the timeout is 10 s. A request that used to take 1 s takes 5 s, and 20 requests succeed in that time.
@@ -12,12 +12,12 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// and the limit falls to three quarters of 40.
 /// </remarks>
 /// <param name="maxAtOnce">The slots of the host, until a request brings another number.</param>
-internal sealed class Brake(int maxAtOnce)
+internal sealed class AdaptiveConcurrencyLimit(int maxAtOnce)
 {
     /// <summary>The limit keeps responses within this share of their timeout.</summary>
     public const double ShareOfTimeout = 0.75;
 
-    /// <summary>The brake is released this many timeouts after the last slow success.</summary>
+    /// <summary>The adaptive limit is released this many timeouts after the last slow success.</summary>
     private const int HoldsForTimeouts = 10;
 
     /// <summary>A response that takes this many times as long as the fastest one has probably waited.</summary>
@@ -62,8 +62,8 @@ internal sealed class Brake(int maxAtOnce)
     }
 
     /// <summary>
-    /// Applies the brake, or keeps it applied for longer, without changing the limit. This is also called when a
-    /// success on any node has come close to its timeout, because this node may see no success itself.
+    /// Applies the adaptive limit, or keeps it applied for longer, without changing the limit. This is also called when
+    /// a success on any node has come close to its timeout, because this node may see no success itself.
     /// </summary>
     public void Apply(long timeoutMs, double nowMs) => _appliedUntilMs = nowMs + (HoldsForTimeouts * timeoutMs);
 
@@ -81,7 +81,7 @@ internal sealed class Brake(int maxAtOnce)
         // The request has waited in a queue if it was slow, and the service is not always that slow. Any success raises
         // the limit by one, unless it has waited and come close to its timeout.
         var isSlow = tookMs > timeoutMs / 4.0 && IsMuchSlowerThanFastest(tookMs);
-        var hasWaited = isSlow && !_steady.Explains(request, tookMs, isBraked: LimitsAt(nowMs));
+        var hasWaited = isSlow && !_steady.Explains(request, tookMs, isLimited: LimitsAt(nowMs));
         if (!hasWaited || tookMs < ShareOfTimeout * timeoutMs)
             Limit = Math.Min(Limit + 1, _maxAtOnce);
 
