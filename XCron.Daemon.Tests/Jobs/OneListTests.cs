@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace XCron.Daemon.Tests.Jobs;
 
-/// <summary>Status has one item for each task and each family, and is green only if nothing is left undone.</summary>
+/// <summary>
+/// Status has one item for each task and each family, and is green only if nothing is left incomplete.
+/// </summary>
 internal sealed class OneListTests
 {
     private const string Once = """ "retry": {"max_attempts": 1} """;

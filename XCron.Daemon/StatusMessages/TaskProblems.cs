@@ -221,8 +221,8 @@ internal static class TaskProblems
     }
 
     /// <summary>
-    /// A kind that counts undone runs. They become a problem only after some time, so their alert does not wait again.
-    /// The wait for the all-clear bridges a takeover, which hides such runs briefly.
+    /// A kind that counts incomplete runs. They become a problem only after some time, so their alert does not wait
+    /// again. The wait for the all-clear bridges a takeover, which hides such runs briefly.
     /// </summary>
     private static ProblemKind OfRuns(string name, Func<Finding, Zone, Message> words) => new(name, words)
     {

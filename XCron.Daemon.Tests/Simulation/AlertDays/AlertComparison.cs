@@ -43,7 +43,7 @@ internal sealed record SentAlert(
 
     /// <summary>
     /// An alert tells of a loss, or warns of runs that are lost later. An alert about a node concerns all tasks. A run
-    /// that is still undone at the end of the day counts as lost, because a bad item outlasts the day.
+    /// that is still incomplete at the end of the day counts as lost, because a bad item outlasts the day.
     /// </summary>
     private static bool IsAboutLoss(ReceivedNotification alert, DayRecord day)
     {

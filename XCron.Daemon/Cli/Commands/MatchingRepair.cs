@@ -62,14 +62,14 @@ internal sealed class MatchingRepair(Invocation cli, string action, JsonObject f
     /// Whether runs that were left out make the command fail. They do not if they were left on purpose: they are
     /// dismissed, or wait for a pause or a backoff, or are those of periodic tasks, which need --until.
     /// </summary>
-    private static bool IsLeftUndone(LeftOutRuns left) =>
+    private static bool IsLeftIncomplete(LeftOutRuns left) =>
         left.Reason is not (LeftOutRuns.Dismissed or LeftOutRuns.Periodic or LeftOutRuns.Paused or LeftOutRuns.Backoff);
 
     private static JsonObject JsonOf(ChangeTasksResponse outcome) => new()
     {
         ["tasks"] = outcome.Changed,
         ["runs"] = outcome.Runs ?? 0,
-        ["refused"] = outcome.Refused + (outcome.LeftOut ?? []).Where(IsLeftUndone).Sum(static left => left.Count),
+        ["refused"] = outcome.Refused + (outcome.LeftOut ?? []).Where(IsLeftIncomplete).Sum(static left => left.Count),
         ["left_out"] = (outcome.LeftOut ?? []).Sum(static left => left.Count),
     };
 
@@ -85,6 +85,6 @@ internal sealed class MatchingRepair(Invocation cli, string action, JsonObject f
                 outcome.Errors.Take(MaxNamed).Select(static task => $"{task.Name ?? task.TaskId}: {task.Message}"));
         }
 
-        return outcome.Refused > 0 || outcome.LeftOut?.Any(IsLeftUndone) == true ? ExitCode.Failed : ExitCode.Ok;
+        return outcome.Refused > 0 || outcome.LeftOut?.Any(IsLeftIncomplete) == true ? ExitCode.Failed : ExitCode.Ok;
     }
 }

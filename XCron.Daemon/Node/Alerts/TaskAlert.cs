@@ -150,7 +150,7 @@ internal sealed class TaskAlert
 
     /// <summary>A later success says nothing about the days before it.</summary>
     private Wording? DescribeUnresolved() =>
-        AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
+        AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftIncomplete) ?? 0);
 
     private Message OfEnd(bool isNew)
     {
@@ -179,7 +179,7 @@ internal sealed class TaskAlert
     /// Whether a time is outstanding, or its run has ended without paying its debt. A failed run that is marked as
     /// extra counts too: it has no debt that would show the failure.
     /// </summary>
-    private static bool IsLeftUndone(TimeAccount time) =>
+    private static bool IsLeftIncomplete(TimeAccount time) =>
         time.Debt is { State: DebtState.Outstanding } or { Status: not null }
         || (time.Standing == Standing.Failed && time.Latest?.Marks.HasFlag(RunMarks.Extra) == true);
 

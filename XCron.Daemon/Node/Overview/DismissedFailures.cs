@@ -41,9 +41,9 @@ internal sealed class DismissedFailures(ITaskReader tasks)
     /// <summary>
     /// Finds the runs that were dismissed, then sent again by a person, and have failed within the last day.
     /// </summary>
-    public Dictionary<TaskId, UndoneRun> FindFailedRetries(long nowMs)
+    public Dictionary<TaskId, IncompleteRun> FindFailedRetries(long nowMs)
     {
-        Dictionary<TaskId, UndoneRun> found = [];
+        Dictionary<TaskId, IncompleteRun> found = [];
         HashSet<long> ids = [.. from one in _latestEndMs where nowMs - one.Value < ShownMs select one.Key.Value];
         if (ids.Count == 0)
             return found;

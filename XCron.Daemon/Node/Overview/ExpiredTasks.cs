@@ -13,7 +13,7 @@ internal sealed class ExpiredTasks
 
     public void Add(TaskRecord task, long skippedMs)
     {
-        var untilMs = task.RetriesForTime ? long.MaxValue : skippedMs + UndoneRuns.ExpiryIsShownMs;
+        var untilMs = task.RetriesForTime ? long.MaxValue : skippedMs + IncompleteRuns.ExpiryIsShownMs;
         _shownUntilMs[task.Id] = Math.Max(untilMs, _shownUntilMs.GetValueOrDefault(task.Id));
     }
 

@@ -17,7 +17,7 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, NamePrefi
     /// <summary>Not filtered, because these are only ids. The caller looks each up, and finds no hidden task.</summary>
     public TaskId[] FindAheadOfClock() => all.FindAheadOfClock();
 
-    public UndoneFamily[] FindUndone(UndoneQuery query) => all.FindUndone(query with { Team = prefix });
+    public IncompleteFamily[] FindIncomplete(IncompleteQuery query) => all.FindIncomplete(query with { Team = prefix });
 
     public QueueBacklog[] FindBacklogs(BacklogQuery query) => all.FindBacklogs(query with { Team = prefix });
 

@@ -17,7 +17,7 @@ internal interface IRecentRuns
 
     TaskId[] FindAheadOfClock();
 
-    UndoneFamily[] FindUndone(UndoneQuery query);
+    IncompleteFamily[] FindIncomplete(IncompleteQuery query);
 
     QueueBacklog[] FindBacklogs(BacklogQuery query);
 

@@ -9,9 +9,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the runs that a node with the problem runs_late has not sent. <see cref="UndoneRuns"/> creates one for each
-/// search. The state does not show whether a claimed attempt was sent. So an attempt counts as unsent if the node has
-/// no free slot for its host, or if its request would have timed out by now.
+/// Finds the runs that a node with the problem runs_late has not sent. <see cref="IncompleteRuns"/> creates one for
+/// each search. The state does not show whether a claimed attempt was sent. So an attempt counts as unsent if the node
+/// has no free slot for its host, or if its request would have timed out by now.
 /// </summary>
 internal sealed class LateNodes
 {
@@ -49,13 +49,14 @@ internal sealed class LateNodes
         tasks.OpenIncidents.Where(static incident => incident.Kind == IncidentKind.RunsLate);
 
     /// <summary>Returns the late run of a task, or null if it has none.</summary>
-    public UndoneRun? Judge(in TaskFrame task)
+    public IncompleteRun? Judge(in TaskFrame task)
     {
         var unsentSinceMs = FindUnclaimedSinceMs(task) ?? FindClaimedSinceMs(task);
         if (unsentSinceMs is not { } sinceMs || sinceMs > _lateByMs)
             return null;
         var isHostFull = _fullHosts.Contains(TargetId.OfUrl(task.Definition.Utf8Url).Host);
-        return new(sinceMs, IsProblem: true) { Traits = isHostFull ? UndoneTraits.HostIsFull : UndoneTraits.None };
+        return new(
+            sinceMs, IsProblem: true) { Traits = isHostFull ? IncompleteTraits.HostIsFull : IncompleteTraits.None };
     }
 
     /// <summary>

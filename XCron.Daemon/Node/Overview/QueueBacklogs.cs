@@ -218,7 +218,7 @@ internal sealed class QueueBacklogs
 /// <param name="LateAfter">For how long a run must have waited to be late, and a forecast must have held.</param>
 internal sealed record BacklogQuery(TimeSpan LateAfter)
 {
-    /// <inheritdoc cref="UndoneQuery.Team"/>
+    /// <inheritdoc cref="IncompleteQuery.Team"/>
     public NamePrefix? Team { get; init; }
 
     /// <summary>

@@ -46,7 +46,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     // The latest scheduled time of any run. If it is in the future, a clock was ahead.
     private long _latestScheduledMs;
     private EarlyTasks? _early;
-    private UndoneRuns? _undone;
+    private IncompleteRuns? _incomplete;
     private QueueBacklogs? _backlogs;
     private ServiceWatch? _services;
 
@@ -228,12 +228,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         return _early.Find(latestMs);
     }
 
-    /// <inheritdoc cref="UndoneRuns.Find"/>
-    public UndoneFamily[] FindUndone(UndoneQuery query)
+    /// <inheritdoc cref="IncompleteRuns.Find"/>
+    public IncompleteFamily[] FindIncomplete(IncompleteQuery query)
     {
         lock (_lock)
-            _undone ??= new(tasks, CandidatesFor, _dismissed, Backlogs, Services, Time);
-        return _undone.Find(query);
+            _incomplete ??= new(tasks, CandidatesFor, _dismissed, Backlogs, Services, Time);
+        return _incomplete.Find(query);
     }
 
     /// <inheritdoc cref="QueueBacklogs.Find"/>
@@ -362,12 +362,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     private ServiceWatch NewServices() => new(LateAfter, Time);
 
-    private TaskId[] CandidatesFor(Undone what)
+    private TaskId[] CandidatesFor(IncompleteKind what)
     {
         TaskId[] ids;
         lock (_lock)
         {
-            ids = what == Undone.Expired
+            ids = what == IncompleteKind.Expired
                 ? _expired.ShownAt(Time.GetUtcNow().ToUnixTimeMilliseconds())
                 : Array.ConvertAll(_failing.ToArray(TaskType.OneShot), static one => one.Task);
         }

@@ -7,10 +7,10 @@ namespace XCron.Daemon.Node.Overview;
 /// <summary>
 /// Decides which retrying runs are a problem. A run that has been retrying for late_after is one,
 /// unless there is evidence that its service works. A deployment during a sale leaves thousands of such runs, which
-/// only wait for their turn. <see cref="UndoneRuns"/> creates an instance for each search.
+/// only wait for their turn. <see cref="IncompleteRuns"/> creates an instance for each search.
 /// </summary>
 internal sealed class RetryingRuns(
-    ITaskReader tasks, ServiceWatch services, QueueBacklogs backlogs, UndoneQuery query, long nowMs)
+    ITaskReader tasks, ServiceWatch services, QueueBacklogs backlogs, IncompleteQuery query, long nowMs)
 {
     private const int FailuresOfBadItem = 3;
 
@@ -18,7 +18,7 @@ internal sealed class RetryingRuns(
     private readonly long _watchedSinceMs = services.WatchedSinceMs;
 
     /// <summary>Returns the run of a task if its attempts fail, or null.</summary>
-    public UndoneRun? Judge(in TaskFrame task)
+    public IncompleteRun? Judge(in TaskFrame task)
     {
         var queue = tasks.Queues.Of(task.Definition);
         var isPaused = task.Phase != TaskPhase.Scheduled || queue is { Limits.IsPaused: true };
@@ -58,13 +58,13 @@ internal sealed class RetryingRuns(
             Last = run.LastAttempt,
             IsLastAtFormerUrl = run.IsUrlChanged || run.LastAttempt?.Attempt <= notes.AttemptsAtFormerUrl,
             RetryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue,
-            Traits = (service.Works ? UndoneTraits.None : UndoneTraits.ServiceMayBeDown)
-                | (service.IsInTrouble ? UndoneTraits.ServiceFailsNow : UndoneTraits.None),
+            Traits = (service.Works ? IncompleteTraits.None : IncompleteTraits.ServiceMayBeDown)
+                | (service.IsInTrouble ? IncompleteTraits.ServiceFailsNow : IncompleteTraits.None),
         };
     }
 
     /// <summary>A long job that a worker has taken after a failed attempt.</summary>
-    private static UndoneRun? FindWithWorker(in TaskFrame task) =>
+    private static IncompleteRun? FindWithWorker(in TaskFrame task) =>
         task.IsRunning && task.ToRecord(queue: null).Runs.FindFailing() is { IsConfirmedByWorker: true } run
             ? new(UnsentRun.FailingSinceMs(run), IsProblem: false) { IsSuspended = true }
             : null;

@@ -19,6 +19,6 @@ internal sealed class TaskIncidentIds(ITaskReader tasks, IncidentKind kind)
         .ToDictionary(static incident => new TaskId((long)incident.Subject), static incident => incident.BeganMs);
 
     /// <summary>For a task that needs an alert.</summary>
-    public UndoneTraits TraitsOf(TaskId task) =>
-        _areOthersUnreported && !BeganMs.ContainsKey(task) ? UndoneTraits.WithoutIncident : UndoneTraits.None;
+    public IncompleteTraits TraitsOf(TaskId task) =>
+        _areOthersUnreported && !BeganMs.ContainsKey(task) ? IncompleteTraits.WithoutIncident : IncompleteTraits.None;
 }

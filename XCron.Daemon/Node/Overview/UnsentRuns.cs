@@ -60,7 +60,7 @@ internal sealed class UnsentRuns(ITaskReader tasks, NodeId node, SlotLimits slot
 
             hasQuiet |= isQuiet;
             alerting += isQuiet ? 0 : 1;
-            if (run.Traits.HasFlag(UndoneTraits.HostIsFull))
+            if (run.Traits.HasFlag(IncompleteTraits.HostIsFull))
             {
                 var host = EndpointUrl.OriginOf(EndpointUrl.Of(task.Definition.Utf8Url));
                 CollectionsMarshal.GetValueRefOrAddDefault(byFullHost, (host, isQuiet), out _)++;

@@ -72,7 +72,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
                 Last = task.OpenFailure ?? task.Runs.FindFailing()?.LastAttempt,
                 CausedBy = causedBy,
                 Rank = (causedBy is not null ? 2 : task.IsWatched || !task.HasFailed ? 0 : 1, -sinceMs),
-                Traits = needsAlert ? incidents.TraitsOf(task.Id) : UndoneTraits.None,
+                Traits = needsAlert ? incidents.TraitsOf(task.Id) : IncompleteTraits.None,
             });
         }
 
@@ -106,11 +106,11 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
         return Describe(families, (task, family) => OfUnresolved(task, afterMs) is { } found
 
             // The alert for a failing task tells of its earlier failures too.
-            ? found with { Severity = family.Part == UndonePart.Problem ? Severity.Problem : Severity.WithoutAlert }
+            ? found with { Severity = family.Part == IncompletePart.Problem ? Severity.Problem : Severity.WithoutAlert }
             : null);
     }
 
-    private static Finding? WithSeverity(Finding? found, UndoneFamily family) =>
+    private static Finding? WithSeverity(Finding? found, IncompleteFamily family) =>
         found is null ? null : found with { Severity = FamilyFindings.OfFailure(family) };
 
     private static long NoticedMsOf(List<TimeAccount> times) =>
@@ -118,7 +118,8 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
 
     /// <summary>If the example has recovered since it was read, another task takes its place.</summary>
     /// <param name="describe">Returns the finding about one task, or null if it has no such trouble.</param>
-    private IEnumerable<Finding> Describe(UndoneFamilies families, Func<TaskRecord, UndoneFamily, Finding?> describe) =>
+    private IEnumerable<Finding> Describe(
+        IncompleteFamilies families, Func<TaskRecord, IncompleteFamily, Finding?> describe) =>
         from family in families.Take()
         let example = scope.Find(family.Tasks.Select(FoundTasks.IdOf).Prepend(family.Example.Task))
             .Select(task => describe(task, family)).FirstOrDefault(static found => found is not null)

@@ -5,16 +5,16 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Problems;
 
-/// <summary>What all finders do to make a finding of an <see cref="UndoneFamily"/>.</summary>
+/// <summary>What all finders do to make a finding of an <see cref="IncompleteFamily"/>.</summary>
 internal static class FamilyFindings
 {
     /// <summary>
-    /// An <see cref="UndoneFamily"/> is one of four things: a family, several families that a pattern joins (Match), a
-    /// single periodic task, or the rest, which has no name.
+    /// An <see cref="IncompleteFamily"/> is one of four things: a family, several families that a pattern joins
+    /// (Match), a single periodic task, or the rest, which has no name.
     /// </summary>
-    public static Finding Of(ProblemKind kind, UndoneFamily family) => kind.About() with
+    public static Finding Of(ProblemKind kind, IncompleteFamily family) => kind.About() with
     {
-        Severity = Severity.Of(isProblem: family.Part == UndonePart.Problem),
+        Severity = Severity.Of(isProblem: family.Part == IncompletePart.Problem),
         Name = ResponseValue.OrNull(family.Name ?? ""),
         Family = family.IsSingle || family.IsPattern ? null : family.Name,
         Match = family.IsPattern ? family.Name : null,
@@ -34,7 +34,7 @@ internal static class FamilyFindings
     /// For the kinds that describe one task in detail. A family or the rest has the run of that task as its example,
     /// but none of its actions.
     /// </summary>
-    public static Finding WithExample(UndoneFamily family, Finding example) => family.IsSingle ? example
+    public static Finding WithExample(IncompleteFamily family, Finding example) => family.IsSingle ? example
         : Of(ProblemKinds.Of(example), family) with
         {
             Severity = example.Severity,
@@ -48,11 +48,13 @@ internal static class FamilyFindings
         };
 
     /// <summary>The last step for each finding: it applies "alert": false, and the limit of the list.</summary>
-    public static Finding Place(UndoneFamily family, Finding found)
+    public static Finding Place(IncompleteFamily family, Finding found)
     {
         if (family.IsUnlisted)
             return Unlist(found);
-        return family.Part == UndonePart.Quiet ? found with { Severity = Severity.Notice, WithoutAlert = true } : found;
+        return family.Part == IncompletePart.Quiet
+            ? found with { Severity = Severity.Notice, WithoutAlert = true }
+            : found;
     }
 
     /// <summary>The finding leaves status and begins no alert, but still keeps an open one from ending.</summary>
@@ -62,6 +64,6 @@ internal static class FamilyFindings
     };
 
     /// <summary>A failure is always a problem. It begins an alert only if the applier has not.</summary>
-    public static Severity OfFailure(UndoneFamily family) =>
-        family.Traits.HasFlag(UndoneTraits.WithoutIncident) ? Severity.Problem : Severity.WithoutAlert;
+    public static Severity OfFailure(IncompleteFamily family) =>
+        family.Traits.HasFlag(IncompleteTraits.WithoutIncident) ? Severity.Problem : Severity.WithoutAlert;
 }

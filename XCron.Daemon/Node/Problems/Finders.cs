@@ -37,7 +37,7 @@ internal sealed class Finders(ProblemScope scope)
             .. _restores.Find(),
             .. ofTasks,
             .. failures.FindUnresolved(),
-            .. _families.FindUndone(),
+            .. _families.FindIncomplete(),
             .. RetryingFinder.Find(scope),
             .. _backlogs.Find(),
             .. failures.FindOutstanding(),

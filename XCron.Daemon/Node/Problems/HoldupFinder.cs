@@ -36,7 +36,7 @@ internal sealed class HoldupFinder(ProblemScope scope)
         foreach (var (index, same) in byTask.Index())
         {
             var (task, found, isQuiet) = same.First();
-            var run = new UndoneRun(found.Since?.UnixMs ?? 0, IsProblem: found.Severity == Severity.Problem)
+            var run = new IncompleteRun(found.Since?.UnixMs ?? 0, IsProblem: found.Severity == Severity.Problem)
             {
                 Rank = (0, index), CausedBy = found.CausedBy,
             };

@@ -50,7 +50,7 @@ internal sealed record ProblemScope
         .Where(static incident => !incident.IsOfTask()).Select(StoredFindings.ToFinding);
 
     /// <summary>For a search that reads its own tasks.</summary>
-    public UndoneFamilies NewFamilies(ProblemKind kind) =>
+    public IncompleteFamilies NewFamilies(ProblemKind kind) =>
         new(Limits, new AlertedTasks((_allTasks ?? Tasks).OpenIncidents.FindingsOf(kind)));
 
     public ProblemScope For(NamePrefix team)

@@ -15,24 +15,24 @@ internal static class RetryingFinder
 {
     public static IEnumerable<Finding> Find(ProblemScope scope)
     {
-        var query = new UndoneQuery(Undone.Retrying)
+        var query = new IncompleteQuery(IncompleteKind.Retrying)
         {
             LateAfter = scope.LateAfter(), AlsoSuspended = true, Limits = scope.Limits,
         };
-        return from part in scope.Runs.FindUndone(query)
+        return from part in scope.Runs.FindIncomplete(query)
                group part by (part.Name, part.IsSingle, IsPeriodic: part.Name is not null && part.IsPeriodic) into parts
                from found in FindOf([.. parts], scope)
                select parts.All(static part => part.IsUnlisted) ? FamilyFindings.Unlist(found) : found;
     }
 
-    private static IEnumerable<Finding> FindOf(UndoneFamily[] parts, ProblemScope scope)
+    private static IEnumerable<Finding> FindOf(IncompleteFamily[] parts, ProblemScope scope)
     {
         var nowMs = scope.NowMs;
         var lateAfter = scope.LateAfter();
-        var problem = Join(UndonePart.Problem);
-        var active = Join(UndonePart.Problem, UndonePart.Notice);
-        var all = Join(UndonePart.Problem, UndonePart.Notice, UndonePart.Suspended);
-        var quiet = Join(UndonePart.Quiet);
+        var problem = Join(IncompletePart.Problem);
+        var active = Join(IncompletePart.Problem, IncompletePart.Notice);
+        var all = Join(IncompletePart.Problem, IncompletePart.Notice, IncompletePart.Suspended);
+        var quiet = Join(IncompletePart.Quiet);
 
         // The alert describes the runs that are a problem, and counts all that are retrying, as status does.
         if (problem.Count > 0)
@@ -62,11 +62,11 @@ internal static class RetryingFinder
         if (ListingOf(quiet) != Listing.None)
             yield return Of(quiet, scope) with { Severity = Severity.Notice, WithoutAlert = true };
 
-        UndoneFamily Join(params UndonePart[] wanted) =>
-            UndoneFamily.Join(parts.Where(one => wanted.Contains(one.Part)));
+        IncompleteFamily Join(params IncompletePart[] wanted) =>
+            IncompleteFamily.Join(parts.Where(one => wanted.Contains(one.Part)));
 
         // Retries that are no problem are worth a notice if xcron holds them back, or if they have taken late_after.
-        Listing ListingOf(UndoneFamily runs)
+        Listing ListingOf(IncompleteFamily runs)
         {
             if (runs.IsProblem)
                 return Listing.Problem;
@@ -74,19 +74,19 @@ internal static class RetryingFinder
         }
 
         // Runs that have only just begun to fail do not. A busy service with one bad instance always has some of those.
-        bool KeepsAlertOpen(UndoneFamily runs) => HasLasted(runs, lateAfter / 4);
+        bool KeepsAlertOpen(IncompleteFamily runs) => HasLasted(runs, lateAfter / 4);
 
-        bool HasLasted(UndoneFamily runs, TimeSpan length) => nowMs - runs.SinceMs >= length.TotalMilliseconds;
+        bool HasLasted(IncompleteFamily runs, TimeSpan length) => nowMs - runs.SinceMs >= length.TotalMilliseconds;
     }
 
-    private static Finding Of(UndoneFamily family, ProblemScope scope)
+    private static Finding Of(IncompleteFamily family, ProblemScope scope)
     {
         var found = FamilyFindings.Of(TaskProblems.RunsRetrying, family);
 
         // In the first minute of an outage, the successes from before it still count as evidence. They keep the runs
         // from being a problem, but the notice must not say that the service works.
-        var hasJustGoneDown = !family.IsProblem && family.Traits.HasFlag(UndoneTraits.ServiceFailsNow);
-        var works = !family.Traits.HasFlag(UndoneTraits.ServiceMayBeDown) && !hasJustGoneDown;
+        var hasJustGoneDown = !family.IsProblem && family.Traits.HasFlag(IncompleteTraits.ServiceFailsNow);
+        var works = !family.Traits.HasFlag(IncompleteTraits.ServiceMayBeDown) && !hasJustGoneDown;
         return found with
         {
             Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
@@ -104,7 +104,7 @@ internal static class RetryingFinder
     /// For a periodic task. Nothing else may call its service, so xcron would not notice that the service is back.
     /// After a lost contact, the service may still be working, and the attempt must not come earlier.
     /// </summary>
-    private static NextStep? TryNowOf(UndoneFamily family, ProblemScope scope)
+    private static NextStep? TryNowOf(IncompleteFamily family, ProblemScope scope)
     {
         if (!family.IsSingle || family.Example.Last is not { } last
             || scope.Tasks.Find(family.Example.Task) is not { } task || AttemptFailure.MayWorkUntilMs(task, last) != 0)

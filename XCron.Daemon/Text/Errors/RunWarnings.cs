@@ -183,7 +183,7 @@ internal static class RunWarnings
 
     public static readonly Wording LaterStep = new("a later step", "后续步骤");
 
-    public static Wording LeavesUndone(object? runs, object? progress) =>
+    public static Wording LeavesIncomplete(object? runs, object? progress) =>
         new("The backfill leaves {0} undone.{1}", "补跑还剩 {0}未完成。{1}", runs, progress);
 
     public static Wording PassedSteps(object? step) =>

@@ -33,7 +33,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
         var attempts = AttemptsOf(runs, failedAttempts);
 
         // For each endpoint, the tasks that wait for a retry, if status counts them as a problem.
-        var waiting = recentRuns.FindUndone(new(Undone.Retrying) { IsByEndpoint = true })
+        var waiting = recentRuns.FindIncomplete(new(IncompleteKind.Retrying) { IsByEndpoint = true })
             .Where(static one => one is { IsProblem: true, Name: not null })
             .ToDictionary(static one => one.Name!, StringComparer.Ordinal);
 
@@ -69,7 +69,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 
     private static bool HasFailed(FinishedRun attempt) => attempt.Status == RunStatus.Failed;
 
-    private string StateOf(List<FinishedRun> latestFirst, UndoneFamily? waiting)
+    private string StateOf(List<FinishedRun> latestFirst, IncompleteFamily? waiting)
     {
         // Retries that are overdue show that the nodes hold them back to spare the endpoint.
         var areRetriesHeldBack = waiting?.AreRetriesHeldBack(_nowMs) == true;
@@ -85,7 +85,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     }
 
     private EndpointResponse ResponseOf(
-        string endpoint, IEnumerable<FinishedRun> attempts, UndoneFamily? waiting, long spanMs)
+        string endpoint, IEnumerable<FinishedRun> attempts, IncompleteFamily? waiting, long spanMs)
     {
         var latestFirst = attempts.OrderByDescending(static one => one.AttemptEndMs).ToList();
         var counted = latestFirst.FindAll(one => one.AttemptEndMs > _nowMs - spanMs);

@@ -210,11 +210,11 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
     {
         var step = state.Tasks.Find(new TaskId(active.Steps[active.Step].TaskId));
         var name = step is null ? RunWarnings.LaterStep : Wording.Same(DebtWarnings.NameOf(step));
-        var leavesUndone = RunWarnings.LeavesUndone(
+        var leavesIncomplete = RunWarnings.LeavesIncomplete(
             WaitingTimes.Name([.. active.Times], first, state.Tasks),
             active.Step == 0 ? Wording.None : RunWarnings.PassedSteps(name));
         var hasAttemptUnderWay = step?.Runs.OfBackfill is { IsUnderWay: true };
-        return hasAttemptUnderWay ? [leavesUndone, RunWarnings.AttemptGoesOn(name)] : [leavesUndone];
+        return hasAttemptUnderWay ? [leavesIncomplete, RunWarnings.AttemptGoesOn(name)] : [leavesIncomplete];
     }
 
     private BackfillProgress? ProgressOf(TaskId id, Request request) =>

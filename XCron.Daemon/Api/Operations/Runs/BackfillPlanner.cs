@@ -375,8 +375,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             return Verdict.AtOtherHour;
 
         // What is left is a time that still needs a success, or one that the step never owed or has forgotten.
-        var isKnownAsUndone = time.IsUnsettled || !mayBeDone;
-        return isKnownAsUndone ? Verdict.Send : Verdict.Unknown;
+        var isKnownAsIncomplete = time.IsUnsettled || !mayBeDone;
+        return isKnownAsIncomplete ? Verdict.Send : Verdict.Unknown;
     }
 
     private static Wording WarningOf(Verdict verdict, Wording times) => verdict switch

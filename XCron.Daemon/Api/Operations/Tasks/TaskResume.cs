@@ -20,7 +20,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// <param name="RunsNowMs">The scheduled time of the run that starts at once, or 0.</param>
 internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long RunsNowMs = 0)
 {
-    /// <summary>Says what the task will send, and what stays undone. Null if there is nothing to say.</summary>
+    /// <summary>Says what the task will send, and what stays incomplete. Null if there is nothing to say.</summary>
     public Wording[]? Warnings { get; private init; }
 
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>

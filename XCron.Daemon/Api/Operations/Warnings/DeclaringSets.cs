@@ -58,9 +58,9 @@ internal sealed class DeclaringSets(StateAccess state, string? ownSet = null)
         change.Action is ChangeAction.Create or ChangeAction.Update or ChangeAction.Apply;
 
     /// <param name="users">The sets of the tasks that use the item.</param>
-    /// <param name="isUndone">Whether the request brings back what the item was before a change.</param>
+    /// <param name="isRevert">Whether the request brings back what the item was before a change.</param>
     private Wording[] WarningsOf(
-        ChangeKind kind, string name, IEnumerable<string> users, Func<ChangeEntry, bool> isUndone)
+        ChangeKind kind, string name, IEnumerable<string> users, Func<ChangeEntry, bool> isRevert)
     {
         ChangeEntry[] changes =
         [
@@ -75,7 +75,7 @@ internal sealed class DeclaringSets(StateAccess state, string? ownSet = null)
 
         // This also finds a change by hand, and that of a set without tasks. An entry from a backup has other values.
         var undoesOthers = ownSet is not null && changes is [.., { Action: ChangeAction.Update, IsJson: false } last]
-            && isUndone(last) && SetThatMade(last) != ownSet;
+            && isRevert(last) && SetThatMade(last) != ownSet;
         if (undoesOthers)
             warnings.Add(PlanWarnings.UndoesChange(word, changes[^1].By));
         return [.. warnings];

@@ -11,35 +11,36 @@ namespace XCron.Daemon.Node.Overview;
 /// action selects its tasks with a filter. The filter can also reach tasks that the finding does not count, such as
 /// tasks that are not due yet or that are in another finding. In that case, status offers no filter.
 /// </summary>
-internal static class UndoneFilters
+internal static class IncompleteFilters
 {
     /// <summary>Null if no filter selects only tasks of this family.</summary>
-    public static ActionFilter? Of(Undone what, UndoneFamily family) => !family.HasExactFilter ? null : new()
+    public static ActionFilter? Of(IncompleteKind what, IncompleteFamily family) =>
+        !family.HasExactFilter ? null : new()
     {
         Family = family.IsPattern ? null : family.Name,
         Match = family.IsPattern ? family.Name : null,
-        State = what == Undone.Expired ? TaskWords.Expired : null,
-        LastRun = what == Undone.Failed ? "failed" : null,
+        State = what == IncompleteKind.Expired ? TaskWords.Expired : null,
+        LastRun = what == IncompleteKind.Failed ? "failed" : null,
     };
 
     /// <summary>
     /// Whether the action in bulk for this kind of trouble could change the task, whatever its name is.
     /// </summary>
-    public static bool Selects(Undone what, in TaskFrame task) => what switch
+    public static bool Selects(IncompleteKind what, in TaskFrame task) => what switch
     {
-        Undone.Failed => true,
-        Undone.Paused => task.Phase == TaskPhase.Paused,
-        Undone.Expired =>
+        IncompleteKind.Failed => true,
+        IncompleteKind.Paused => task.Phase == TaskPhase.Paused,
+        IncompleteKind.Expired =>
             task.Phase == TaskPhase.Expired && task.ToRecord(queue: null).LastRun is not { IsDismissed: true },
         _ => false,
     };
 
     /// <summary>
-    /// Sets <see cref="UndoneFamily.HasExactFilter"/> and <see cref="UndoneFamily.MatchSelectsSame"/>.
+    /// Sets <see cref="IncompleteFamily.HasExactFilter"/> and <see cref="IncompleteFamily.MatchSelectsSame"/>.
     /// </summary>
     /// <param name="families">Families of one-time tasks. Each must have a name.</param>
-    /// <param name="scan">The failed tasks for <see cref="Undone.Failed"/>, and otherwise all.</param>
-    public static void Check(UndoneFamily[] families, UndoneQuery query, TaskScan scan)
+    /// <param name="scan">The failed tasks for <see cref="IncompleteKind.Failed"/>, and otherwise all.</param>
+    public static void Check(IncompleteFamily[] families, IncompleteQuery query, TaskScan scan)
     {
         var names = Array.ConvertAll(families, static family => Encoding.UTF8.GetBytes(family.Name!));
         var reached = new long[families.Length];

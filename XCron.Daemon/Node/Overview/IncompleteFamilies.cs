@@ -10,7 +10,7 @@ namespace XCron.Daemon.Node.Overview;
 /// exactly one listed item: under its own name, in its family, or in the rest. Not thread-safe.
 /// </summary>
 /// <param name="isByEndpoint">Whether to list all endpoints, and not some families.</param>
-internal sealed class UndoneFamilies(ProblemLimits limits, AlertedTasks alerted, bool isByEndpoint = false)
+internal sealed class IncompleteFamilies(ProblemLimits limits, AlertedTasks alerted, bool isByEndpoint = false)
 {
     /// <summary>With so many open alerts for each place in the list, further problems only join the rest.</summary>
     private const int MaxAlertsPerPlace = 10;
@@ -19,9 +19,9 @@ internal sealed class UndoneFamilies(ProblemLimits limits, AlertedTasks alerted,
     private readonly Dictionary<(bool IsPeriodic, bool IsQuiet), Table> _tables = [];
     private readonly Parts _rest = new();
 
-    public void Add(TaskId id, EncodedDefinition task, UndoneRun run) => Add(id, task, run, task.IsWithoutAlert);
+    public void Add(TaskId id, EncodedDefinition task, IncompleteRun run) => Add(id, task, run, task.IsWithoutAlert);
 
-    public void Add(TaskId id, EncodedDefinition task, UndoneRun run, bool isQuiet)
+    public void Add(TaskId id, EncodedDefinition task, IncompleteRun run, bool isQuiet)
     {
         // Nothing reports on the suspended runs of a quiet task. The figures of endpoints count all tasks.
         isQuiet &= !isByEndpoint;
@@ -29,14 +29,14 @@ internal sealed class UndoneFamilies(ProblemLimits limits, AlertedTasks alerted,
             return;
         var part = run switch
         {
-            { IsSuspended: true } => UndonePart.Suspended,
-            _ when isQuiet => UndonePart.Quiet,
-            _ => run.IsProblem ? UndonePart.Problem : UndonePart.Notice,
+            { IsSuspended: true } => IncompletePart.Suspended,
+            _ when isQuiet => IncompletePart.Quiet,
+            _ => run.IsProblem ? IncompletePart.Problem : IncompletePart.Notice,
         };
 
         var alertedAs = isQuiet ? null : alerted.Find(id, task);
         if (alertedAs is not null)
-            run = run with { Traits = run.Traits | UndoneTraits.Alerted };
+            run = run with { Traits = run.Traits | IncompleteTraits.Alerted };
 
         var isPeriodic = task.Type == TaskType.Periodic;
         var table = CollectionsMarshal.GetValueRefOrAddDefault(_tables, (isPeriodic, isPeriodic && isQuiet), out _)
@@ -48,7 +48,7 @@ internal sealed class UndoneFamilies(ProblemLimits limits, AlertedTasks alerted,
     }
 
     /// <summary>The problems come first. Call it once.</summary>
-    public UndoneFamily[] Take()
+    public IncompleteFamily[] Take()
     {
         List<Parts> items = [];
         foreach (var same in _tables.Values.SelectMany(Name).GroupBy(static item => item.Worst.Part))
@@ -160,15 +160,16 @@ internal sealed class UndoneFamilies(ProblemLimits limits, AlertedTasks alerted,
     /// </summary>
     private sealed class Parts
     {
-        private readonly UndoneFamily?[] _parts = new UndoneFamily?[(int)UndonePart.Suspended + 1];
+        private readonly IncompleteFamily?[] _parts = new IncompleteFamily?[(int)IncompletePart.Suspended + 1];
 
-        public IEnumerable<UndoneFamily> Families => _parts.OfType<UndoneFamily>();
+        public IEnumerable<IncompleteFamily> Families => _parts.OfType<IncompleteFamily>();
 
-        public UndoneFamily Worst => Array.Find(_parts, static family => family is not null)!;
+        public IncompleteFamily Worst => Array.Find(_parts, static family => family is not null)!;
 
-        public bool IsAlerted => Array.Exists(_parts, static one => one?.Traits.HasFlag(UndoneTraits.Alerted) == true);
+        public bool IsAlerted =>
+            Array.Exists(_parts, static one => one?.Traits.HasFlag(IncompleteTraits.Alerted) == true);
 
-        public UndoneFamily Of(UndonePart part) => _parts[(int)part] ??= new(part);
+        public IncompleteFamily Of(IncompletePart part) => _parts[(int)part] ??= new(part);
 
         public void Add(Parts other, int maxNamed = int.MaxValue)
         {

@@ -7,10 +7,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>What <see cref="UndoneRuns"/> has found in one task.</summary>
+/// <summary>What <see cref="IncompleteRuns"/> has found in one task.</summary>
 /// <param name="SinceMs">When the trouble began.</param>
 /// <param name="IsProblem">False if it is only worth a notice.</param>
-internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
+internal readonly record struct IncompleteRun(long SinceMs, bool IsProblem)
 {
     /// <summary>How many runs of the task are affected. Only a periodic task has more than one.</summary>
     public long Count { get; init; } = 1;
@@ -27,18 +27,18 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
     /// <summary>For a retrying run: whether its task or its queue is paused.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>Only for <see cref="Undone.Paused"/>.</summary>
+    /// <summary>Only for <see cref="IncompleteKind.Paused"/>.</summary>
     public RunPause? Pause { get; init; }
 
     /// <summary>When the next retry of a task with retry.for is due. long.MaxValue if there is no such retry.</summary>
     public long RetryDueMs { get; init; } = long.MaxValue;
 
-    public UndoneTraits Traits { get; init; }
+    public IncompleteTraits Traits { get; init; }
 
     /// <summary>The note that was given when the task was paused, or null.</summary>
     public string? Note { get; init; }
 
-    /// <summary>Whether an action in bulk could change the task. See <see cref="UndoneFilters.Selects"/>.</summary>
+    /// <summary>Whether an action in bulk could change the task. See <see cref="IncompleteFilters.Selects"/>.</summary>
     public bool IsSelected { get; init; }
 
     /// <summary>Whether the task has an open run. An ended one is the better example.</summary>
@@ -53,7 +53,7 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
 
 /// <summary>Facts about a run that change the advice for its whole family.</summary>
 [Flags]
-internal enum UndoneTraits
+internal enum IncompleteTraits
 {
     None = 0,
 
@@ -91,10 +91,10 @@ internal enum UndoneTraits
 
 /// <summary>
 /// The runs that status shows as one finding: those of one periodic task, one endpoint or one family. A family is the
-/// tasks of one type whose names differ only in ids, such as order/*/cancel. <see cref="UndoneFamilies"/> fills it
+/// tasks of one type whose names differ only in ids, such as order/*/cancel. <see cref="IncompleteFamilies"/> fills it
 /// during one search, and afterwards nobody changes it.
 /// </summary>
-internal sealed class UndoneFamily(UndonePart part)
+internal sealed class IncompleteFamily(IncompletePart part)
 {
     private const int MaxNamedTasks = 100;
 
@@ -143,7 +143,7 @@ internal sealed class UndoneFamily(UndonePart part)
     /// <summary>How many of these tasks an action in bulk could change.</summary>
     public long Selected { get; private set; }
 
-    public UndonePart Part => part;
+    public IncompletePart Part => part;
 
     /// <summary>Whether any run is a problem, or would be one without "alert": false.</summary>
     public bool IsProblem { get; private set; }
@@ -152,7 +152,7 @@ internal sealed class UndoneFamily(UndonePart part)
 
     public long Count { get; private set; }
 
-    /// <inheritdoc cref="UndoneRun.Rank"/>
+    /// <inheritdoc cref="IncompleteRun.Rank"/>
     public (int Class, long TimeMs) Rank { get; private set; } = (int.MaxValue, 0);
 
     /// <summary>Null unless a problem of this kind explains all runs.</summary>
@@ -164,7 +164,7 @@ internal sealed class UndoneFamily(UndonePart part)
     /// <summary>How many of the retrying runs are paused.</summary>
     public long Paused { get; private set; }
 
-    /// <summary>Only for <see cref="Undone.Paused"/>.</summary>
+    /// <summary>Only for <see cref="IncompleteKind.Paused"/>.</summary>
     public PauseTally Pauses { get; } = new();
 
     /// <summary>Why the runs have failed. Skipped runs have no cause.</summary>
@@ -175,7 +175,7 @@ internal sealed class UndoneFamily(UndonePart part)
 
     public long SinceMs { get; private set; } = long.MaxValue;
 
-    public UndoneTraits Traits { get; private set; }
+    public IncompleteTraits Traits { get; private set; }
 
     public IReadOnlyList<FoundTask> Tasks => _tasks;
 
@@ -186,9 +186,9 @@ internal sealed class UndoneFamily(UndonePart part)
     public bool IsExampleAtFormerUrl => !_exampleRank.IsAtPresentUrl;
 
     /// <summary>A family with the runs of all these parts, which have one name.</summary>
-    public static UndoneFamily Join(IEnumerable<UndoneFamily> parts)
+    public static IncompleteFamily Join(IEnumerable<IncompleteFamily> parts)
     {
-        var joined = new UndoneFamily(UndonePart.Problem);
+        var joined = new IncompleteFamily(IncompletePart.Problem);
         foreach (var part in parts)
         {
             joined.Name = part.Name;
@@ -204,7 +204,7 @@ internal sealed class UndoneFamily(UndonePart part)
 
     public bool AreRetriesHeldBack(long nowMs) => _retryDueMs < nowMs - OnTimeMs;
 
-    public void Add(TaskId id, EncodedDefinition task, in UndoneRun run)
+    public void Add(TaskId id, EncodedDefinition task, in IncompleteRun run)
     {
         Add(run.Count, run.SinceMs, run.RetryDueMs, run.Traits);
         IsPeriodic = task.Type == TaskType.Periodic;
@@ -222,7 +222,7 @@ internal sealed class UndoneFamily(UndonePart part)
         if (run.Last is { Status: not RunStatus.Skipped } last)
             Causes.Add(last, run.IsLastAtFormerUrl || last.IsUrlChanged ? "" : endpoint);
 
-        var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
+        var canBeSent = (run.Traits & (IncompleteTraits.PastDeadline | IncompleteTraits.InDoubt)) == 0;
         var rank = (HasEnded: !run.IsOpen, canBeSent, !run.IsLastAtFormerUrl, run.Last?.EndMs ?? 0);
         if (rank.CompareTo(_exampleRank) > 0)
         {
@@ -234,7 +234,7 @@ internal sealed class UndoneFamily(UndonePart part)
             Keep(FoundTasks.Of(id, task) with { Detail = run.Note });
     }
 
-    public void Add(UndoneFamily other, int maxNamed = int.MaxValue)
+    public void Add(IncompleteFamily other, int maxNamed = int.MaxValue)
     {
         Add(other.Count, other.SinceMs, other._retryDueMs, other.Traits);
         IsPeriodic |= other.IsPeriodic;
@@ -280,7 +280,7 @@ internal sealed class UndoneFamily(UndonePart part)
             _answered = attempt;
     }
 
-    private void Add(long count, long sinceMs, long retryDueMs, UndoneTraits traits)
+    private void Add(long count, long sinceMs, long retryDueMs, IncompleteTraits traits)
     {
         Count += count;
         SinceMs = Math.Min(SinceMs, sinceMs);
@@ -290,7 +290,7 @@ internal sealed class UndoneFamily(UndonePart part)
 }
 
 /// <summary>The runs of a family that share a finding.</summary>
-internal enum UndonePart
+internal enum IncompletePart
 {
     Problem,
 

@@ -13,27 +13,27 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the runs that are not done, for status and alerts, and groups them into <see cref="UndoneFamily"/>. One search
-/// is for one kind of trouble, see <see cref="Undone"/>. It reads only the tasks that are due or are known to have that
-/// trouble. Thread-safe.
+/// Finds the runs that are not done, for status and alerts, and groups them into <see cref="IncompleteFamily"/>. One
+/// search is for one kind of trouble, see <see cref="IncompleteKind"/>. It reads only the tasks that are due or are
+/// known to have that trouble. Thread-safe.
 /// </summary>
-internal sealed class UndoneRuns
+internal sealed class IncompleteRuns
 {
     /// <summary>For how long a run that has missed its deadline is a notice.</summary>
     public const long ExpiryIsShownMs = 86_400_000;
 
     private readonly ITaskReader _tasks;
-    private readonly Func<Undone, TaskId[]> _candidates;
+    private readonly Func<IncompleteKind, TaskId[]> _candidates;
     private readonly DismissedFailures _dismissed;
     private readonly QueueBacklogs _backlogs;
     private readonly ServiceWatch _services;
     private readonly TimeProvider _time;
-    private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
+    private readonly ReusedResults<IncompleteQuery, IncompleteFamily[]> _results;
 
     /// <param name="candidates">Returns the tasks that may have a failed run, or an expired run.</param>
     /// <param name="backlogs">Knows when each queue was resumed.</param>
-    public UndoneRuns(
-        ITaskReader tasks, Func<Undone, TaskId[]> candidates, DismissedFailures dismissed,
+    public IncompleteRuns(
+        ITaskReader tasks, Func<IncompleteKind, TaskId[]> candidates, DismissedFailures dismissed,
         QueueBacklogs backlogs, ServiceWatch services, TimeProvider time)
     {
         _tasks = tasks;
@@ -46,20 +46,20 @@ internal sealed class UndoneRuns
     }
 
     /// <summary>Returns the run of a task that is not done, or null if the task has no such run.</summary>
-    private delegate UndoneRun? TaskJudge(in TaskFrame task);
+    private delegate IncompleteRun? TaskJudge(in TaskFrame task);
 
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>The problems come first.</summary>
-    public UndoneFamily[] Find(UndoneQuery query)
+    public IncompleteFamily[] Find(IncompleteQuery query)
     {
         var mayHaveAny = query.What switch
         {
-            Undone.Retrying => _tasks.Counters.Retrying > 0,
-            Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
+            IncompleteKind.Retrying => _tasks.Counters.Retrying > 0,
+            IncompleteKind.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
                 || _tasks.Queues.All.Any(queue => IsPausedAndHiddenFrom(queue, query.Team)),
-            Undone.OnLateNode => LateNodes.IncidentsOf(_tasks).Any(),
-            Undone.Failed or Undone.Expired or Undone.FailedAgain => true,
+            IncompleteKind.OnLateNode => LateNodes.IncidentsOf(_tasks).Any(),
+            IncompleteKind.Failed or IncompleteKind.Expired or IncompleteKind.FailedAgain => true,
         };
         return mayHaveAny ? _results.Find(query) : [];
     }
@@ -71,7 +71,7 @@ internal sealed class UndoneRuns
     /// Judges only roughly, because very many tasks can have failed. Only the example of a family gets the full
     /// <c>RepairCheck</c>, in status.
     /// </summary>
-    private static UndoneRun? JudgeFailed(TaskRecord task, TaskIncidentIds incidents, long nowMs)
+    private static IncompleteRun? JudgeFailed(TaskRecord task, TaskIncidentIds incidents, long nowMs)
     {
         if (task.OpenFailure is not { } failure)
             return null;
@@ -85,9 +85,9 @@ internal sealed class UndoneRuns
         return new(failure.EndMs, IsProblem: true)
         {
             Last = failure,
-            Traits = (isPast ? UndoneTraits.PastDeadline : UndoneTraits.InTime)
-                | (needsDecision ? UndoneTraits.NeedsDecision : UndoneTraits.None)
-                | (isInDoubt ? UndoneTraits.InDoubt : UndoneTraits.None) | incidents.TraitsOf(task.Id),
+            Traits = (isPast ? IncompleteTraits.PastDeadline : IncompleteTraits.InTime)
+                | (needsDecision ? IncompleteTraits.NeedsDecision : IncompleteTraits.None)
+                | (isInDoubt ? IncompleteTraits.InDoubt : IncompleteTraits.None) | incidents.TraitsOf(task.Id),
         };
     }
 
@@ -105,29 +105,29 @@ internal sealed class UndoneRuns
     private static bool WaitsTooLong(UnsentRun unsent, long untilMs, long nowMs) =>
         unsent.RetryTime.IsHalfOverAt(nowMs) && (untilMs == 0 || unsent.RetryTime.IsOverAt(Math.Max(untilMs, nowMs)));
 
-    private static bool IsWanted(UndoneQuery query, in TaskFrame task)
+    private static bool IsWanted(IncompleteQuery query, in TaskFrame task)
     {
-        var isOnlyForOneTimeTasks = query.What is Undone.Paused or Undone.Failed;
+        var isOnlyForOneTimeTasks = query.What is IncompleteKind.Paused or IncompleteKind.Failed;
         if (isOnlyForOneTimeTasks && task.Definition.Type != TaskType.OneShot)
             return false;
 
         return query.Team is null || query.Team.Covers(task.Definition.Utf8Name);
     }
 
-    private UndoneFamily[] Search(UndoneQuery query)
+    private IncompleteFamily[] Search(IncompleteQuery query)
     {
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var (ids, judge) = PlanSearch(query, nowMs, lateByMs);
-        var families = new UndoneFamilies(query.Limits, FindAlerted(query), query.IsByEndpoint);
-        var dueByMs = query.What == Undone.Paused ? nowMs : lateByMs;
+        var families = new IncompleteFamilies(query.Limits, FindAlerted(query), query.IsByEndpoint);
+        var dueByMs = query.What == IncompleteKind.Paused ? nowMs : lateByMs;
         using var scan = ids is null ? new TaskScan(_tasks) { DueByMs = dueByMs } : new TaskScan(_tasks, ids);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
             if (IsWanted(query, task) && judge(task) is { } run)
             {
-                run = run with { IsSelected = UndoneFilters.Selects(query.What, task), IsOpen = task.IsRunning };
+                run = run with { IsSelected = IncompleteFilters.Selects(query.What, task), IsOpen = task.IsRunning };
                 families.Add(task.Id, task.Definition, run);
             }
         }
@@ -139,23 +139,24 @@ internal sealed class UndoneRuns
             all, static family => family is { Name: not null, IsPeriodic: false, Selected: > 1 });
         if (forBulkActions.Length > 0)
         {
-            using var reachable = query.What == Undone.Failed ? new TaskScan(_tasks, ids!) : new TaskScan(_tasks);
-            UndoneFilters.Check(forBulkActions, query, reachable);
+            using var reachable =
+                query.What == IncompleteKind.Failed ? new TaskScan(_tasks, ids!) : new TaskScan(_tasks);
+            IncompleteFilters.Check(forBulkActions, query, reachable);
         }
 
         return all;
     }
 
-    private AlertedTasks FindAlerted(UndoneQuery query)
+    private AlertedTasks FindAlerted(IncompleteQuery query)
     {
         var kind = query.What switch
         {
-            Undone.Retrying => TaskProblems.RunsRetrying,
-            Undone.Paused => TaskProblems.RunsPaused,
-            Undone.OnLateNode => TaskProblems.RunsWaiting,
-            Undone.Failed => TaskProblems.TasksFailing,
-            Undone.Expired => TaskProblems.RunsExpired,
-            Undone.FailedAgain => TaskProblems.RetryFailed,
+            IncompleteKind.Retrying => TaskProblems.RunsRetrying,
+            IncompleteKind.Paused => TaskProblems.RunsPaused,
+            IncompleteKind.OnLateNode => TaskProblems.RunsWaiting,
+            IncompleteKind.Failed => TaskProblems.TasksFailing,
+            IncompleteKind.Expired => TaskProblems.RunsExpired,
+            IncompleteKind.FailedAgain => TaskProblems.RetryFailed,
         };
         return new(query.IsByEndpoint ? [] : _tasks.OpenIncidents.FindingsOf(kind));
     }
@@ -164,23 +165,23 @@ internal sealed class UndoneRuns
     /// Returns which tasks to read, and how to judge each. Without ids, the search reads the tasks that are due or
     /// have an open run.
     /// </summary>
-    private (TaskId[]? Ids, TaskJudge Judge) PlanSearch(UndoneQuery query, long nowMs, long lateByMs)
+    private (TaskId[]? Ids, TaskJudge Judge) PlanSearch(IncompleteQuery query, long nowMs, long lateByMs)
     {
         switch (query.What)
         {
-            case Undone.Retrying:
+            case IncompleteKind.Retrying:
                 return (null, new RetryingRuns(_tasks, _services, _backlogs, query, nowMs).Judge);
-            case Undone.Paused:
+            case IncompleteKind.Paused:
                 return (null, (in task) => JudgePaused(task, nowMs, query.Team));
-            case Undone.OnLateNode:
+            case IncompleteKind.OnLateNode:
                 return (null, new LateNodes(_tasks, query.Slots, nowMs, lateByMs).Judge);
-            case Undone.Failed:
+            case IncompleteKind.Failed:
                 var failed = _candidates(query.What);
                 var incidents = new TaskIncidentIds(_tasks, IncidentKind.TaskFailing);
                 return (failed, (in task) => JudgeFailed(task.ToRecord(queue: null), incidents, nowMs));
-            case Undone.Expired:
+            case IncompleteKind.Expired:
                 return (_candidates(query.What), (in task) => JudgeExpired(task, nowMs));
-            case Undone.FailedAgain:
+            case IncompleteKind.FailedAgain:
                 var failedAgain = _dismissed.FindFailedRetries(nowMs);
                 return ([.. failedAgain.Keys.Order()], (in task) => failedAgain[task.Id]);
             default:
@@ -192,7 +193,7 @@ internal sealed class UndoneRuns
     /// Finds a due run whose task is paused. A run in a paused queue counts only for a team that cannot see the queue,
     /// because everybody else gets the problem queue_paused.
     /// </summary>
-    private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
+    private IncompleteRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
     {
         var isInForeignQueue = IsPausedAndHiddenFrom(_tasks.Queues.Of(task.Definition), team);
         if (task.Phase != TaskPhase.Paused && !isInForeignQueue)
@@ -212,8 +213,8 @@ internal sealed class UndoneRuns
             Last = unsent.Run?.LastAttempt,
             Note = ResponseValue.OrNull(record.Pause?.Note ?? ""),
             Pause = new(pauseMs, untilMs, _tasks.Pauses.CountTasks(pauseMs), isAtRisk),
-            Traits = (isByRestore ? UndoneTraits.PausedByRestore : UndoneTraits.None)
-                | (isInForeignQueue ? UndoneTraits.InForeignQueue : UndoneTraits.None),
+            Traits = (isByRestore ? IncompleteTraits.PausedByRestore : IncompleteTraits.None)
+                | (isInForeignQueue ? IncompleteTraits.InForeignQueue : IncompleteTraits.None),
         };
     }
 
@@ -221,7 +222,7 @@ internal sealed class UndoneRuns
     /// Finds the runs that were skipped at their deadline. It leaves out the runs with a debt, because the problem
     /// runs_outstanding shows them.
     /// </summary>
-    private UndoneRun? JudgeExpired(in TaskFrame task, long nowMs)
+    private IncompleteRun? JudgeExpired(in TaskFrame task, long nowMs)
     {
         var account = _tasks.AccountOf(task.ToRecord(queue: null));
 
@@ -242,8 +243,8 @@ internal sealed class UndoneRuns
     }
 }
 
-/// <summary>The kinds of trouble that <see cref="UndoneRuns"/> searches for.</summary>
-internal enum Undone
+/// <summary>The kinds of trouble that <see cref="IncompleteRuns"/> searches for.</summary>
+internal enum IncompleteKind
 {
     /// <summary>Runs whose attempts fail. See <see cref="RetryingRuns"/>.</summary>
     Retrying,
@@ -264,12 +265,12 @@ internal enum Undone
     FailedAgain,
 }
 
-internal sealed record UndoneQuery(Undone What)
+internal sealed record IncompleteQuery(IncompleteKind What)
 {
     /// <summary>For how long a run must have been retrying or waiting to be late.</summary>
     public TimeSpan LateAfter { get; init; }
 
-    /// <summary>Only for <see cref="Undone.OnLateNode"/>.</summary>
+    /// <summary>Only for <see cref="IncompleteKind.OnLateNode"/>.</summary>
     public SlotLimits Slots { get; init; }
 
     public ProblemLimits Limits { get; init; } = ProblemLimits.Default;
@@ -278,7 +279,7 @@ internal sealed record UndoneQuery(Undone What)
     public NamePrefix? Team { get; init; }
 
     /// <summary>
-    /// Only for <see cref="Undone.Retrying"/>: whether to add the runs that have failed and are paused or
+    /// Only for <see cref="IncompleteKind.Retrying"/>: whether to add the runs that have failed and are paused or
     /// with a worker now. They are not retrying, but they are not done either.
     /// </summary>
     public bool AlsoSuspended { get; init; }
