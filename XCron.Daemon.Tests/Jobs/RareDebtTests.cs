@@ -62,7 +62,7 @@ internal sealed class RareDebtTests
         await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(20)}\"");
 
         var time = TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).At(Ms(20));
-        Assert.That(time.Standing, Is.EqualTo(Standing.Dismissed));
+        Assert.That(time.Status, Is.EqualTo(TimeStatus.Dismissed));
     }
 
     [Test]

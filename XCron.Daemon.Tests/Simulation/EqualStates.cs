@@ -16,7 +16,7 @@ internal sealed class EqualStates(SimulationWorld world, SimulationTurns turns)
         }
 
         if (step == MostSteps)
-            throw new InvalidOperationException("The nodes never stand at the same index: " + Standing());
+            throw new InvalidOperationException("The nodes never stand at the same index: " + Status());
         var hashes = processes.Select(static process => process.State.StateHash()).Distinct();
         if (hashes.Count() != 1)
             throw new InvalidOperationException("The nodes have applied the same log and have different states.");
@@ -30,7 +30,7 @@ internal sealed class EqualStates(SimulationWorld world, SimulationTurns turns)
             && process.Node.Loop.Core.Log.Commit == applied);
     }
 
-    private string Standing() => string.Join("; ", world.Machines.Select(static machine =>
+    private string Status() => string.Join("; ", world.Machines.Select(static machine =>
     {
         var core = machine.Process!.Node.Loop.Core;
         return $"{machine.Id.Value} is {core.Role.Kind} of {core.Term}, applied {core.Log.Applied}, "

@@ -168,7 +168,7 @@ internal sealed class PlannedActionTests
         public Dictionary<string, TaskPhase?> Phases() =>
             _ids.ToDictionary(static task => task.Key, task => State.Find(task.Value)?.Phase);
 
-        public List<long> FailuresOf(string name) => TimesOf(name, Standing.Failed);
+        public List<long> FailuresOf(string name) => TimesOf(name, TimeStatus.Failed);
 
         /// <summary>Returns each call that the service gets, and each time that is dismissed.</summary>
         public List<(string Name, long TimeMs)> Watch(Action action)
@@ -181,11 +181,11 @@ internal sealed class PlannedActionTests
             return [.. sent, .. Dismissed().Except(dismissed)];
 
             List<(string, long)> Dismissed() =>
-                [.. _ids.Keys.SelectMany(name => TimesOf(name, Standing.Dismissed).Select(time => (name, time)))];
+                [.. _ids.Keys.SelectMany(name => TimesOf(name, TimeStatus.Dismissed).Select(time => (name, time)))];
         }
 
-        private List<long> TimesOf(string name, Standing standing) => State.Find(_ids[name]) is { } task
-            ? [.. State.AccountOf(task).Times.Where(time => State.AccountOf(task).At(time).Standing == standing)]
+        private List<long> TimesOf(string name, TimeStatus status) => State.Find(_ids[name]) is { } task
+            ? [.. State.AccountOf(task).Times.Where(time => State.AccountOf(task).At(time).Status == status)]
             : [];
 
         private void Change(int number, bool createsPaused)

@@ -230,7 +230,7 @@ internal sealed class IncompleteRuns
         var isProblem = account.Task.RetriesForTime;
         var expired = account.Skips.FindAll(skip => RunEnding.IsSkipAtDeadline(skip)
             && (isProblem || nowMs - skip.EndMs < ExpiryIsShownMs)
-            && account.At(skip.ScheduledMs) is { Standing: Standing.Skipped, Debt: null });
+            && account.At(skip.ScheduledMs) is { Status: TimeStatus.Skipped, Debt: null });
         if (expired.Count == 0)
             return null;
 

@@ -245,7 +245,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         // With in_order, a dismissal ends the open run. So none is offered while a node or a worker has the run.
         var isAtWork = task.Ordering.DismissalStopsSending
             && time.Latest?.Open is { CanExpire: true } or { State: RunState.Claimed };
-        if (cause != DebtCause.Running && !isAtWork && time.Standing != Standing.Dismissed)
+        if (cause != DebtCause.Running && !isAtWork && time.Status != TimeStatus.Dismissed)
             yield return new() { Action = NextActions.Dismiss, Command = dismiss };
     }
 

@@ -78,8 +78,8 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         if (!others.Any() || !RunsOnceADay.Value)
             return null;
 
-        return others.FirstOrDefault(static other => other.Standing == Standing.Succeeded)
-            ?? others.FirstOrDefault(static other => other.Standing is Standing.Open or Standing.Coming)
+        return others.FirstOrDefault(static other => other.Status == TimeStatus.Succeeded)
+            ?? others.FirstOrDefault(static other => other.Status is TimeStatus.Open or TimeStatus.Coming)
             ?? others.Where(other => other.ScheduledMs > time.ScheduledMs).MaxBy(static other => other.ScheduledMs);
     }
 
@@ -154,7 +154,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             return null;
 
         return others.Select(account.At)
-            .FirstOrDefault(static other => other is { Standing: Standing.Dismissed, HasOwnBody: false })?.ScheduledMs;
+            .FirstOrDefault(static other => other is { Status: TimeStatus.Dismissed, HasOwnBody: false })?.ScheduledMs;
     }
 
     /// <summary>
@@ -211,8 +211,8 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             .Concat(KnownTimes.Where(timeMs => timeMs != 0 && firstMs <= timeMs && timeMs <= lastMs)).Distinct()
             .Select(account.At)
             .Where(IsScheduledWork)
-            .Where(time => time.IsUnsettled || time.Standing == Standing.Succeeded
-                || (withDismissed && time.Standing == Standing.Dismissed));
+            .Where(time => time.IsUnsettled || time.Status == TimeStatus.Succeeded
+                || (withDismissed && time.Status == TimeStatus.Dismissed));
 
     /// <summary>
     /// For a follower's time that has had no run: the later times, up to the given end, that earlier steps of the chain
@@ -223,7 +223,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         from timeMs in new RecordAccount(step).Debts.Where(static debt => debt.State != DebtState.Dismissed)
             .Select(static debt => debt.ScheduledMs).Append(step.NextDueMs)
         where time.ScheduledMs < timeMs && timeMs <= lastMs
-        select new TimeAccount(timeMs) { Standing = Standing.Coming };
+        select new TimeAccount(timeMs) { Status = TimeStatus.Coming };
 
     /// <summary>Whether the zone was changed after the earlier of the two times.</summary>
     private bool HasZoneChangedSince(TimeAccount one, TimeAccount other) =>

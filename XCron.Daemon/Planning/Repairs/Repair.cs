@@ -17,7 +17,7 @@ internal abstract record Repair
     }
 
     /// <summary>The answer for lists, alerts and calls about many runs. It never sends a settled time.</summary>
-    public static Repair For(TimeAccount time) => time.IsUnsettled ? ForNamed(time) : new Nothing(time.Standing);
+    public static Repair For(TimeAccount time) => time.IsUnsettled ? ForNamed(time) : new Nothing(time.Status);
 
     /// <summary>
     /// The answer for a person who names the time. That person can also send a dismissed time, but not a time that has
@@ -25,9 +25,9 @@ internal abstract record Repair
     /// </summary>
     public static Repair ForNamed(TimeAccount time) => time switch
     {
-        { Standing: Standing.Succeeded } => new Nothing(time.Standing),
-        { Standing: Standing.Coming } or { Latest.IsOpen: true } or { IsDueAgain: true } => new Wait(time.Standing),
-        { IsBodyForgotten: true } => new Nothing(time.Standing),
+        { Status: TimeStatus.Succeeded } => new Nothing(time.Status),
+        { Status: TimeStatus.Coming } or { Latest.IsOpen: true } or { IsDueAgain: true } => new Wait(time.Status),
+        { IsBodyForgotten: true } => new Nothing(time.Status),
         { Latest.Ended: { } run } => new Retry(run),
         _ => new MakeUp(time.ScheduledMs),
     };
@@ -73,8 +73,8 @@ internal abstract record Repair
     public sealed record MakeUp(long ScheduledMs) : Repair;
 
     /// <summary>xcron has not given up yet.</summary>
-    public sealed record Wait(Standing Why) : Repair;
+    public sealed record Wait(TimeStatus Why) : Repair;
 
     /// <summary>The time needs no run, or cannot be sent any more.</summary>
-    public sealed record Nothing(Standing Why) : Repair;
+    public sealed record Nothing(TimeStatus Why) : Repair;
 }

@@ -99,7 +99,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         var isRemembered = account.Remembers(command.ScheduledMs);
 
         // The runs of a one-time task are not known by their times.
-        var hasSucceeded = !account.IsOneTime && time is { Standing: Standing.Succeeded, HasOwnBody: false };
+        var hasSucceeded = !account.IsOneTime && time is { Status: TimeStatus.Succeeded, HasOwnBody: false };
 
         // A time can be known as succeeded although the task no longer has its run.
         if (hasSucceeded && !isRemembered)
@@ -154,7 +154,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     private bool IsLeftToSchedule(TimeAccount time)
     {
         var hasNoRun = time is { Latest: null, HasOwnBody: false };
-        var hasLostItsRun = time is { IsDueAgain: true, Standing: not Standing.Succeeded };
+        var hasLostItsRun = time is { IsDueAgain: true, Status: not TimeStatus.Succeeded };
         var isToCome = Task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > nowMs;
         return (hasNoRun || hasLostItsRun) && isToCome;
     }
@@ -175,7 +175,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     {
         var opens = time.Latest is not { IsOpen: true };
         var ofSameDay = opens ? Nearby.OfSameDay(time) : null;
-        if (ofSameDay is { Standing: Standing.Succeeded })
+        if (ofSameDay is { Status: TimeStatus.Succeeded })
         {
             var why = ActionRefusals.DayIsDone(FormatTime(ofSameDay.ScheduledMs));
             return Refusal(RepairOutcome.DayIsDone, why, ApiReason.TimeSettled);
@@ -233,7 +233,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     }
 
     private static bool IsRepairedOrBeingRepaired(TimeAccount? time) =>
-        time is { Standing: Standing.Succeeded or Standing.Dismissed } or { Latest.Open.IsByHand: true };
+        time is { Status: TimeStatus.Succeeded or TimeStatus.Dismissed } or { Latest.Open.IsByHand: true };
 
     /// <summary>An objection if another run is for the same day, or may be for the same period.</summary>
     private Objection? FindOtherRun(TimeAccount time, TimeAccount? ofSameDay)
@@ -290,16 +290,16 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// <summary>A warning that the time may need no run. Null if the time is known to need a success.</summary>
     private Wording? WhyNotNeeded(TimeAccount time)
     {
-        if (time.Standing == Standing.Dismissed)
+        if (time.Status == TimeStatus.Dismissed)
             return RunWarnings.WasDismissed;
         if (time is { IsUnsettled: false, Latest: null } && PredecessorOwes(time))
             return RunWarnings.PredecessorOpen;
 
         var storesTimes = Task.Settled is not null;
-        var isBeforeHistory = time.Standing == Standing.Unknown && time.ScheduledMs <= account.ForgottenUntilMs;
+        var isBeforeHistory = time.Status == TimeStatus.Unknown && time.ScheduledMs <= account.ForgottenUntilMs;
         if (time.IsForgotten || (isBeforeHistory && !storesTimes))
             return RunWarnings.NoLongerKept;
-        if (time.Standing != Standing.NotOwed)
+        if (time.Status != TimeStatus.NotOwed)
             return null;
 
         return storesTimes && time.Result is null ? RunWarnings.NotOwed : RunWarnings.NotNeeded;

@@ -72,7 +72,7 @@ internal static class MissedSuccesses
     {
         if (run.Status == RunStatus.Ok)
             return true;
-        return follower.Ordering.WaitsForEarlierTimes && predecessor.At(run.ScheduledMs).Standing == Standing.Dismissed;
+        return follower.Ordering.WaitsForEarlierTimes && predecessor.At(run.ScheduledMs).Status == TimeStatus.Dismissed;
     }
 
     /// <summary>Adds the missed times to the ledger and to the history, as skipped and with unknown work.</summary>

@@ -114,7 +114,7 @@ internal sealed class Succession
         List<TimeAccount> times =
         [
             .. _replacedTimes.Where(time => !duplicateTimes.Contains(time.ScheduledMs)
-                && restoredAccount.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
+                && restoredAccount.At(time.ScheduledMs).Status is not (TimeStatus.Succeeded or TimeStatus.Dismissed)),
         ];
         restored = TakeDebts(restored, times.FindAll(static time => !time.HasOwnBody), due);
         foreach (var body in Replaced.OwnBodies?.All ?? [])
@@ -204,7 +204,7 @@ internal sealed class Succession
     /// </summary>
     private bool IsUsedByReplaced(TimeAccount time) => HasRun(time)
         || time.Debt is { Status: RunStatus.Failed or RunStatus.Cancelled }
-        || (time.Standing == Standing.Dismissed && !Replaced.IsStillDue(time.ScheduledMs));
+        || (time.Status == TimeStatus.Dismissed && !Replaced.IsStillDue(time.ScheduledMs));
 
     /// <summary>
     /// The due times of the restored task on the days that the replaced task has used at another hour. If the replaced
@@ -250,7 +250,7 @@ internal sealed class Succession
 
             // If the replaced task has tried the day, its time stays, unless the restored task has settled the day.
             if (!IsUsedByReplaced(time)
-                || restoredAccount.At(restoredMs).Standing is Standing.Succeeded or Standing.Dismissed)
+                || restoredAccount.At(restoredMs).Status is TimeStatus.Succeeded or TimeStatus.Dismissed)
                 duplicates.Add(time.ScheduledMs);
         }
 
@@ -366,9 +366,9 @@ internal sealed class Succession
             // The ledger keeps a dismissal until a run reaches the time.
             var mayStillGetRun = restoredWillSend || (restored.IsFollower && time.Result is null);
 
-            // Standing.Coming means that the replaced task had not reached the time either.
-            var needsRepair = time.IsUnsettled && time.Standing != Standing.Coming && !restoredWillSend;
-            if (time.Standing == Standing.Dismissed && mayStillGetRun)
+            // TimeStatus.Coming means that the replaced task had not reached the time either.
+            var needsRepair = time.IsUnsettled && time.Status != TimeStatus.Coming && !restoredWillSend;
+            if (time.Status == TimeStatus.Dismissed && mayStillGetRun)
                 debts[timeMs] = debt with { State = DebtState.Dismissed };
             else if (time.IsSettled && IsUsedByReplaced(time))
                 debts.Remove(timeMs);
@@ -380,7 +380,7 @@ internal sealed class Succession
             .Limit(restored.Ledger, [.. debts.Values.OrderBy(static debt => debt.ScheduledMs)]);
 
         // With only_latest, the last success of the replaced task pays for all times before it.
-        if (ledger.Terms.OnlyLatest && times.FindLast(static time => time.Standing == Standing.Succeeded) is { } paid)
+        if (ledger.Terms.OnlyLatest && times.FindLast(static time => time.Status == TimeStatus.Succeeded) is { } paid)
             ledger = ledger.Free(paid.ScheduledMs, _nowMs);
         return restored with { Ledger = ledger };
 
@@ -407,8 +407,8 @@ internal sealed class Succession
     private static TaskRecord TakeUnresolved(TaskRecord restored, List<TimeAccount> times)
     {
         var left = restored.Unresolved?.Without(own => times.Exists(time => time.ScheduledMs == own.ScheduledMs
-            && (time.Standing == Standing.Succeeded || time.Unresolved is not null)));
-        foreach (var time in times.Where(static time => time.Standing == Standing.Dismissed))
+            && (time.Status == TimeStatus.Succeeded || time.Unresolved is not null)));
+        foreach (var time in times.Where(static time => time.Status == TimeStatus.Dismissed))
             left = left?.Dismiss(time.ScheduledMs, time.ScheduledMs);
 
         var passedOn = times.Select(static time => time.Unresolved).OfType<UnresolvedTime>();
@@ -443,7 +443,7 @@ internal sealed class Succession
 
             // A success counts even if a later run exists. If the backup has the same run, its row is replaced.
             var success = _replacedAccount.RunsAt(time.ScheduledMs)
-                .Find(run => time.Standing == Standing.Succeeded && run.Ended?.Status == RunStatus.Ok);
+                .Find(run => time.Status == TimeStatus.Succeeded && run.Ended?.Status == RunStatus.Ok);
             var run = success ?? time.Latest!;
             foreach (var row in rows[run.Sequence])
             {

@@ -100,7 +100,7 @@ internal sealed class TaskAccount(
     /// <summary>The time of a run, or null if the state does not have that run.</summary>
     public TimeAccount? OfRun(long sequence) => FindRun(sequence) is { } run ? At(run.ScheduledMs) : null;
 
-    /// <summary>Collects the facts about a scheduled time, and decides its standing.</summary>
+    /// <summary>Builds the view of a scheduled time and computes its status.</summary>
     public TimeAccount At(long timeMs)
     {
         var runs = RunsAt(timeMs);
@@ -109,9 +109,9 @@ internal sealed class TaskAccount(
             time = time with { Work = Work.Unknown };
 
         if (HasSucceeded(time.Latest, runs) || IsStoredAsDone(time, timeMs))
-            return time with { Standing = Standing.Succeeded };
+            return time with { Status = TimeStatus.Succeeded };
 
-        time = time with { Standing = StandingOf(time) };
+        time = time with { Status = StatusOf(time) };
         var hasNoTrace = time is { Latest: null, Debt: null, IsUnsettled: false };
         return hasNoTrace && MayHaveForgotten(time) ? time with { IsForgotten = true } : time;
     }
@@ -211,22 +211,22 @@ internal sealed class TaskAccount(
     }
 
     /// <summary>For a time without a known success. The first line that fits decides.</summary>
-    private Standing StandingOf(TimeAccount time) => time switch
+    private TimeStatus StatusOf(TimeAccount time) => time switch
     {
-        { Debt: null } when IsDismissed(time) => Standing.Dismissed,
-        { Latest.IsOpen: true } => Standing.Open,
+        { Debt: null } when IsDismissed(time) => TimeStatus.Dismissed,
+        { Latest.IsOpen: true } => TimeStatus.Open,
         { Latest: null, Skip: null, Debt: null or { Status: null } } when Task.IsStillDue(time.ScheduledMs) =>
-            Standing.Coming,
+            TimeStatus.Coming,
 
         // The ledger only counts its oldest debts, so it does not notice when one of these times succeeds.
-        { Result: null } when Task.Ledger?.IsAmongOlder(time.ScheduledMs) == true => Standing.Unknown,
-        { Debt: null } when !IsOwedWithoutDebt(time) => Standing.NotOwed,
-        { Debt: null, Unresolved: null, Result: null } => Standing.Unknown,
+        { Result: null } when Task.Ledger?.IsAmongOlder(time.ScheduledMs) == true => TimeStatus.Unknown,
+        { Debt: null } when !IsOwedWithoutDebt(time) => TimeStatus.NotOwed,
+        { Debt: null, Unresolved: null, Result: null } => TimeStatus.Unknown,
         _ => (time.Latest?.Ended?.Status ?? time.Debt?.Status ?? time.Unresolved?.Status) switch
         {
-            RunStatus.Failed => Standing.Failed,
-            RunStatus.Cancelled => Standing.Cancelled,
-            _ => Standing.Skipped,
+            RunStatus.Failed => TimeStatus.Failed,
+            RunStatus.Cancelled => TimeStatus.Cancelled,
+            _ => TimeStatus.Skipped,
         },
     };
 
@@ -254,7 +254,7 @@ internal sealed class TaskAccount(
         var timeMs = time.ScheduledMs;
         if (Task.Settled is { } settled)
             return settled.HasForgotten(timeMs, timeMs) && !settled.IsDismissed(timeMs);
-        if (time.Standing != Standing.Unknown || Task.IsWatched || timeMs > ForgottenUntilMs)
+        if (time.Status != TimeStatus.Unknown || Task.IsWatched || timeMs > ForgottenUntilMs)
             return false;
 
         // Only a manual run can be for a time before the task was created.

@@ -8,7 +8,7 @@ namespace XCron.Daemon.State.Accounts;
 /// </summary>
 internal sealed record TimeAccount(long ScheduledMs)
 {
-    public Standing Standing { get; init; }
+    public TimeStatus Status { get; init; }
 
     /// <summary>The open run of this time, or else its latest run. Null if no run is known.</summary>
     public RunAccount? Latest { get; init; }
@@ -45,19 +45,19 @@ internal sealed record TimeAccount(long ScheduledMs)
 
     /// <summary>Whether the task has no run, no debt and no dismissal for this time.</summary>
     public bool HasNoTrace =>
-        this is { Latest: null, Debt: null, Standing: not (Standing.Dismissed or Standing.Succeeded) };
+        this is { Latest: null, Debt: null, Status: not (TimeStatus.Dismissed or TimeStatus.Succeeded) };
 
-    public bool IsSettled => Standing is Standing.Succeeded or Standing.Dismissed or Standing.NotOwed;
+    public bool IsSettled => Status is TimeStatus.Succeeded or TimeStatus.Dismissed or TimeStatus.NotOwed;
 
     /// <summary>Whether the time still needs a success. An unknown time is neither settled nor unsettled.</summary>
-    public bool IsUnsettled => !IsSettled && Standing != Standing.Unknown;
+    public bool IsUnsettled => !IsSettled && Status != TimeStatus.Unknown;
 
     /// <summary>The last result: of an attempt if a run is open, otherwise of the run or the skip.</summary>
     public FinishedRun? Result => Latest is null ? Skip : Latest.Ended ?? Latest.Open!.LastAttempt;
 }
 
 /// <summary>The verdict on a scheduled time.</summary>
-internal enum Standing
+internal enum TimeStatus
 {
     /// <summary>The state has nothing about the time. It may have forgotten a success or a dismissal.</summary>
     Unknown,

@@ -186,7 +186,7 @@ internal static class DismissHandler
         // If the predecessor has not succeeded for Monday yet, the follower has neither a run nor a debt for it. It can
         // still get both, so Monday gets no mark.
         if (before is { IsFollower: true, IsWatched: true })
-            times.RemoveAll(static time => time is { Standing: Standing.NotOwed, Latest: null });
+            times.RemoveAll(static time => time is { Status: TimeStatus.NotOwed, Latest: null });
         if (times.Count == 0)
             return (after, 0);
 
@@ -205,7 +205,7 @@ internal static class DismissHandler
 
     private static bool CanBeMarked(TaskRecord task, TimeAccount time, long firstMs, long lastMs)
     {
-        if (time.Standing == Standing.Succeeded)
+        if (time.Status == TimeStatus.Succeeded)
             return false;
         if (task.IsWatched || time.Latest is not null || time.Unresolved is not null)
             return true;
@@ -218,7 +218,7 @@ internal static class DismissHandler
     /// <summary>Whether the time is newly dismissed, and is not already counted among the ended debts.</summary>
     private static bool CountsWithoutDebt(TaskAccount account, TimeAccount time)
     {
-        if (time.Debt is not null || time.Standing == Standing.Dismissed)
+        if (time.Debt is not null || time.Status == TimeStatus.Dismissed)
             return false;
         var hasSomethingToDismiss = time.Latest is not null || time.IsUnsettled;
         return hasSomethingToDismiss && time.ScheduledMs > account.OlderDebts.UntilMs;
@@ -274,7 +274,7 @@ internal static class DismissHandler
         // If the followers start now, they get their debt with the run, and so have their whole done_within.
         var startedMs = doAllFollowersOwe && command.RunsFollowers
             && !Backfills.HasYetToDo(after, command.ScheduledMs, tables)
-            && tables.AccountOf(after).At(command.ScheduledMs).Standing == Standing.Dismissed
+            && tables.AccountOf(after).At(command.ScheduledMs).Status == TimeStatus.Dismissed
                 ? command.ScheduledMs
                 : 0;
         foreach (var timeMs in new RecordAccount(before).Debts.Select(static debt => debt.ScheduledMs))
@@ -297,7 +297,7 @@ internal static class DismissHandler
     private static void ContinueChain(StateTables tables, TaskRecord task, DismissRun command)
     {
         var time = command.RunsFollowers ? tables.AccountOf(task).At(command.ScheduledMs) : null;
-        var doneByHand = time is { Standing: Standing.Dismissed } ? time : null;
+        var doneByHand = time is { Status: TimeStatus.Dismissed } ? time : null;
         if (task.Backfill is not null)
             tables.Backfills.Dismissed(task.Id, doneByHand?.ScheduledMs ?? 0, command.NowMs);
         if (doneByHand is not null && !Backfills.HasYetToDo(task, doneByHand.ScheduledMs, tables))

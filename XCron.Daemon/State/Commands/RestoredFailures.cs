@@ -71,7 +71,7 @@ internal static class RestoredFailures
             var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
 
             // A run that was open in the backup is sent again under its own id, and gets its own result.
-            if (time.Standing == Standing.Open)
+            if (time.Status == TimeStatus.Open)
                 continue;
             if (log.IsRepaired(task.Id, timeMs, failed?.EndMs ?? 0))
                 task = Succeed(tables, task, timeMs, failed);

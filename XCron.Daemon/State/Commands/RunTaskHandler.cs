@@ -101,7 +101,7 @@ internal static class RunTaskHandler
 
         // All runs of a one-time task do the same work.
         if (account.IsOneTime)
-            return account.At(timeMs).Standing == Standing.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None;
+            return account.At(timeMs).Status == TimeStatus.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None;
 
         // A repetition is off the schedule if the run before it was.
         if (command.Again.Length > 0)
@@ -135,7 +135,7 @@ internal static class RunTaskHandler
             || account.Task.Settled?.IsDismissed(timeMs) == true;
         if (!hasPast)
             return RunMarks.None;
-        if (time.Standing == Standing.Dismissed)
+        if (time.Status == TimeStatus.Dismissed)
             return RunMarks.Dismissed;
 
         // The first run of a time has that time as its number.
@@ -144,7 +144,7 @@ internal static class RunTaskHandler
             return time is { HasFailed: true, IsUnsettled: true } ? RunMarks.HadFailed : RunMarks.None;
         if (!version.Has(Rule.MarkedRepetitions))
             return RunMarks.None;
-        return time.Standing == Standing.Succeeded
+        return time.Status == TimeStatus.Succeeded
             ? RunMarks.RepeatsSuccess
             : LatestMarksOf(time) & RunMarks.RepeatsSuccess;
     }

@@ -62,7 +62,7 @@ internal static class BackfillRules
     /// its RunSequence has reached this number.
     /// </summary>
     public static bool MustRepeat(TaskAccount follower, long sequence, long timeMs) =>
-        follower.Task.RunSequence >= sequence && follower.At(timeMs).Standing != Standing.Dismissed;
+        follower.Task.RunSequence >= sequence && follower.At(timeMs).Status != TimeStatus.Dismissed;
 
     /// <summary>
     /// Makes a step owe a time that a cancelled backfill did not get to. For example, the backfill has repeated Monday

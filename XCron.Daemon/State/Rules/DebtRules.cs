@@ -173,7 +173,7 @@ internal static class DebtRules
             .Where(timeMs => timeMs > ledger.FreeUntilMs || !version.Has(Rule.WatchSettlesNothing))
             .Select(account.At)
             .TakeWhile(time => time.IsSettled && time.ScheduledMs < firstUnsettledMs)
-            .LastOrDefault(static time => time is { Standing: Standing.Dismissed, Skip: not null });
+            .LastOrDefault(static time => time is { Status: TimeStatus.Dismissed, Skip: not null });
         if (lastDismissedSkip is null || lastDismissedSkip.ScheduledMs <= ledger.FreeUntilMs)
             return task;
         return task with { Ledger = ledger with { FreeUntilMs = lastDismissedSkip.ScheduledMs } };

@@ -186,7 +186,7 @@ internal static class FollowerRules
             marks |= RunMarks.RepeatsSteps;
 
         var isRepetition = hasHadTime || kind == RunKind.Repetition;
-        if (isRepetition && follower.At(ended.ScheduledMs).Standing == Standing.Succeeded)
+        if (isRepetition && follower.At(ended.ScheduledMs).Status == TimeStatus.Succeeded)
             marks |= RunMarks.RepeatsSuccess;
         return marks;
     }

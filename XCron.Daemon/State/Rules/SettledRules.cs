@@ -111,7 +111,7 @@ internal static class SettledRules
             return account.Task;
         foreach (var time in account.Times.Where(timeMs => firstMs <= timeMs && timeMs <= lastMs).Select(account.At))
         {
-            if (time is { Latest.IsOpen: false, HasOwnBody: false, Standing: not Standing.Succeeded })
+            if (time is { Latest.IsOpen: false, HasOwnBody: false, Status: not TimeStatus.Succeeded })
                 times.Dismiss(time.ScheduledMs);
         }
 

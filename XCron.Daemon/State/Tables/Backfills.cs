@@ -170,7 +170,7 @@ internal sealed class Backfills(StateTables tables)
             return false;
         if (run.Ended?.Status == RunStatus.Ok)
             return true;
-        return !run.IsOpen && step.At(run.ScheduledMs).Standing == Standing.Succeeded;
+        return !run.IsOpen && step.At(run.ScheduledMs).Status == TimeStatus.Succeeded;
     }
 
     /// <summary>

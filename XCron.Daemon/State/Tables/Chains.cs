@@ -335,7 +335,7 @@ internal sealed class Chains(StateTables tables)
             return;
 
         // If the follower has dismissed the time too, the dismissal goes on to its own followers.
-        if (TaskAccount.WithoutFailureLog(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
+        if (TaskAccount.WithoutFailureLog(follower).At(skip.ScheduledMs).Status == TimeStatus.Dismissed)
         {
             _dismissed.Enqueue((follower.Id, skip));
             return;

@@ -39,7 +39,7 @@ internal static class FormerRules
         // Every time was owed. So a time that has had a run, and is neither owed nor a success, was dismissed.
         var account = new TaskAccount(before, failures, ClusterVersion.V07);
         var settled =
-            account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null });
+            account.Times.Where(timeMs => account.At(timeMs) is { Status: TimeStatus.NotOwed, Latest: not null });
         foreach (var timeMs in settled.ToList())
         {
             failures.Mark(after.Id, timeMs, timeMs, RunMarks.Dismissed);

@@ -114,7 +114,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// A run that only the log of failures still has counts as a success if its time has succeeded since.
     /// </summary>
     private static bool HasSucceeded(RunAccount run, TimeAccount time) =>
-        run.Ended?.Status == RunStatus.Ok || (run.IsOnlyInFailureLog && time.Standing == Standing.Succeeded);
+        run.Ended?.Status == RunStatus.Ok || (run.IsOnlyInFailureLog && time.Status == TimeStatus.Succeeded);
 
     /// <summary>
     /// The run that already does what the command asks for, or null. That is a run for the same time with the same kind
@@ -200,7 +200,7 @@ internal sealed class ManualRunCheck(StateTables tables)
 
         if (FindExisting(account, timeMs, hasOwnBody, toRepeat) is { } existing)
             return new Known(existing);
-        if (!isRepetition && time is { Latest: null, Standing: Standing.Succeeded })
+        if (!isRepetition && time is { Latest: null, Status: TimeStatus.Succeeded })
             return new Known(ForgottenSuccessAt(timeMs));
 
         // The time has its own body and was not skipped, so it has had a run, which is forgotten. The id of such a run

@@ -197,7 +197,7 @@ internal sealed class RunComparison(
 
             // If this clock is behind, or another clock was ahead, a future time may already have run.
             var isStillComing = table.ComingAfter(timeMs - 1) == timeMs;
-            return !isStillComing && account.At(timeMs) is { Latest: not null } or { Standing: Standing.Succeeded };
+            return !isStillComing && account.At(timeMs) is { Latest: not null } or { Status: TimeStatus.Succeeded };
         }
 
         // Due times are usually whole seconds. A run that a person starts for the present moment has milliseconds.

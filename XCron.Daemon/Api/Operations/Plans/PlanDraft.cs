@@ -78,10 +78,10 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
             TaskId = task.Id.ToString(),
             Name = ResponseValue.OrNull(task.Definition.Name),
             ScheduledTime = new Moment(time.ScheduledMs),
-            Work = time.Standing switch
+            Work = time.Status switch
             {
-                Standing.Succeeded => "done",
-                Standing.Skipped => time.Work.Name() ?? Work.NotStarted.Name(),
+                TimeStatus.Succeeded => "done",
+                TimeStatus.Skipped => time.Work.Name() ?? Work.NotStarted.Name(),
                 _ => time.Work.Name(),
             },
             WorkDetail = ResponseValue.OrNull(result?.WorkDetail ?? ""),

@@ -262,7 +262,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             if (timeMs == 0 || timeMs > lastMs)
                 break;
             var mayHaveRun = days.FindRun(timeMs) is not null || days.IsForgotten(timeMs);
-            if (!mayHaveRun && days.Account.At(timeMs) is { Skip: null, Standing: not Standing.Dismissed })
+            if (!mayHaveRun && days.Account.At(timeMs) is { Skip: null, Status: not TimeStatus.Dismissed })
                 unowed.Add(timeMs);
         }
 
@@ -356,7 +356,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         // "dismiss --until" also covers the times before the task was created, which nobody has meant to dismiss. So
         // such a time counts as dismissed only if the task knows a run or a result for it.
-        var isDismissed = time is { Standing: Standing.Dismissed, IsForgotten: false }
+        var isDismissed = time is { Status: TimeStatus.Dismissed, IsForgotten: false }
             && (time.Result is not null || step.Days.FindRun(plannedMs) is not null
                 || time.ScheduledMs > step.Task.CreateTimeMs);
 
@@ -369,7 +369,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             return Verdict.Dismissed;
         if (again)
             return Verdict.Send;
-        if (time.Standing == Standing.Succeeded || ofSameDay?.Standing == Standing.Succeeded)
+        if (time.Status == TimeStatus.Succeeded || ofSameDay?.Status == TimeStatus.Succeeded)
             return Verdict.Done;
         if (time.ScheduledMs != plannedMs || ofSameDay is not null)
             return Verdict.AtOtherHour;

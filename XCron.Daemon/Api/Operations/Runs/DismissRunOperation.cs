@@ -160,7 +160,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
 
         var dismissed = done.Sum(static step => step.Dismissed);
         var foundNoTime = dismissed == 0 && request.UntilMs == 0;
-        if (foundNoTime && state.AccountOf(first).At(request.ScheduledMs).Standing != Standing.Dismissed)
+        if (foundNoTime && state.AccountOf(first).At(request.ScheduledMs).Status != TimeStatus.Dismissed)
             warnings.Add(RunWarnings.NothingDismissed);
         return new DismissResponse
         {

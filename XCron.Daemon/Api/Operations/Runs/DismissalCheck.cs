@@ -101,7 +101,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
         // It is normal that one step of many has nothing to dismiss. But a call that runs the followers has only one
         // step, so its time is wrong unless the call is a repeat.
-        var hasWrongTime = command.RunsFollowers && account.At(_lastMs).Standing != Standing.Dismissed;
+        var hasWrongTime = command.RunsFollowers && account.At(_lastMs).Status != TimeStatus.Dismissed;
         return hasWrongTime ? [warning] : [];
     }
 
@@ -135,7 +135,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     }
 
     private static bool HasHadNoAttempt(TimeAccount time) =>
-        time.Latest is { } run ? run.Attempt == 0 : time.Standing is Standing.Coming or Standing.Skipped;
+        time.Latest is { } run ? run.Attempt == 0 : time.Status is TimeStatus.Coming or TimeStatus.Skipped;
 
     /// <summary>
     /// During a backfill, only the backfill starts the later steps. So it must have reached this task with this time,

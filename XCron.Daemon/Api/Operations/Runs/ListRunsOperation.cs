@@ -217,7 +217,7 @@ internal sealed class ListRunsOperation(
         var account = only ?? (state.Tasks.Find(run.Task) is { } task ? state.AccountOf(task) : null);
         return account is null
             ? run.Ended is { IsDismissed: true }
-            : account.At(run.ScheduledMs).Standing == Standing.Dismissed;
+            : account.At(run.ScheduledMs).Status == TimeStatus.Dismissed;
     }
 
     /// <summary>

@@ -183,7 +183,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         ? ActionRefusals.NoFailureToRepeat
         : ActionRefusals.NoRunToRepeat(
             DebtCauses.Format(command.ScheduledMs, state.Tasks.ZoneOf(task) ?? Zone.Utc),
-            _account.At(command.ScheduledMs).Standing == Standing.Succeeded);
+            _account.At(command.ScheduledMs).Status == TimeStatus.Succeeded);
 
     private void AddCautions(RepairVerdict verdict)
     {
@@ -194,7 +194,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
             Cautions.AddOfRepetition(_repeated, isFound: request is { RepeatsLatest: true, ScheduledMs: 0 });
         else if (command.ScheduledMs == 0)
             Cautions.AddOfRunNow(hasOwnBody: !command.Body.IsEmpty);
-        else if (_account.At(command.ScheduledMs).Standing == Standing.Dismissed)
+        else if (_account.At(command.ScheduledMs).Status == TimeStatus.Dismissed)
             Cautions.Confirm.Add(Confirmations.Dismissed);
     }
 

@@ -67,7 +67,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         {
             Repair = RunReports.RepairOf(time, outcome),
             Caution = RunReports.CautionOf(outcome),
-            Dismissed = time.Standing == Standing.Dismissed,
+            Dismissed = time.Status == TimeStatus.Dismissed,
             InDoubt = outcome is RepairOutcome.InDoubt
                 || (outcome is RepairOutcome.RunIsNearby && account.Task.IsWatched),
             WaitsFor = Repair.For(time) is Repair.Wait ? WaitOf(account.Task, time.ScheduledMs) : null,
@@ -85,7 +85,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         var time = account.At(run.ScheduledMs);
         var isLatest = time.Latest?.Sequence is not { } latestSequence || latestSequence == run.Cursor.Sequence;
         var hasNotStarted = run.DueMs != 0;
-        if (hasNotStarted && time.Standing != Standing.Dismissed)
+        if (hasNotStarted && time.Status != TimeStatus.Dismissed)
         {
             var wait = WaitOf(account.Task, run.DueMs);
             var status = wait is null ? row.Status : RunPresenter.Waiting;
@@ -94,7 +94,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
         return isLatest
             ? With(row, account, time)
-            : row with { Repair = RepairWords.None, Dismissed = time.Standing == Standing.Dismissed };
+            : row with { Repair = RepairWords.None, Dismissed = time.Status == TimeStatus.Dismissed };
     }
 
     /// <summary>If the hold is in a task that the caller may not see, only its time is shown.</summary>

@@ -125,7 +125,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
         // This is the result if nothing is written. A task can know of a success whose run it has forgotten. The result
         // then names the first run of that time, whose number is the time itself.
         var repair = Repair.ForNamed(time);
-        var sequenceWithoutRun = time.Standing == Standing.Succeeded ? time.ScheduledMs : 0;
+        var sequenceWithoutRun = time.Status == TimeStatus.Succeeded ? time.ScheduledMs : 0;
         var result = new ChangeResult(task.Id, time.Latest?.Sequence ?? sequenceWithoutRun)
         {
             Running = repair is Repair.Wait,
@@ -163,7 +163,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
             Owed = time.IsUnsettled,
             Settled = time.IsSettled || time.IsForgotten,
             Forgotten = time.IsForgotten,
-            Dismissed = time.Standing == Standing.Dismissed,
+            Dismissed = time.Status == TimeStatus.Dismissed,
             Plan = draft?.Token,
             Preview = draft?.Preview,
         };
@@ -174,7 +174,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
     {
         if (time.IsUnsettled || verdict.Warnings.Count == 0)
             return [];
-        return [time.Standing == Standing.Dismissed ? Confirmations.Dismissed : Confirmations.NotOwed];
+        return [time.Status == TimeStatus.Dismissed ? Confirmations.Dismissed : Confirmations.NotOwed];
     }
 
     /// <summary>

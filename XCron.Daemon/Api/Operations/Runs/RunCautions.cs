@@ -65,7 +65,7 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
     {
         if (run.Ended is { Status: RunStatus.Ok })
             Ask(Confirmations.Succeeded, RunWarnings.HasSucceeded);
-        else if (account.At(run.ScheduledMs).Standing == Standing.Dismissed)
+        else if (account.At(run.ScheduledMs).Status == TimeStatus.Dismissed)
             Ask(Confirmations.Dismissed, RunWarnings.WasDismissed);
         else if (run.Work >= Work.Failed)
             Warnings.Add(RunWarnings.NewId);

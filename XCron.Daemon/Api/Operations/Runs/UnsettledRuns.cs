@@ -102,7 +102,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         var skipped = account.Skips.Where(HasUnnamedTimes).SelectMany(times.Within);
         var computed = backlog.Concat(skipped).Take(MaxUnnamed).Select(account.At);
         return computed.Where(static time => time.IsUnsettled).Concat(account.Unsettled)
-            .Where(time => !onlyWaiting || time is { Standing: Standing.Coming } or { Latest.Open.IsWaiting: true })
+            .Where(time => !onlyWaiting || time is { Status: TimeStatus.Coming } or { Latest.Open.IsWaiting: true })
             .Select(static time => time.ScheduledMs).Distinct();
     }
 

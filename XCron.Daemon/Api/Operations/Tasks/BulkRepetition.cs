@@ -65,7 +65,7 @@ internal sealed class BulkRepetition(StateAccess state, RepairGate gate, BulkReq
             .DistinctBy(static time => time.ScheduledMs)
             .Where(time => time.Latest?.Ended?.Status is RunStatus.Ok or RunStatus.Failed && !IsRepeatedByPlan(time))
             .ToList();
-        _tally.LeaveOut(LeftOutRuns.Dismissed, times.RemoveAll(static time => time.Standing == Standing.Dismissed));
+        _tally.LeaveOut(LeftOutRuns.Dismissed, times.RemoveAll(static time => time.Status == TimeStatus.Dismissed));
         _tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(_ => task.IsPausedOnPurpose));
         if (times is [{ ScheduledMs: var firstMs }, ..])
             _tally.Warnings.Add(new RunCautions(state, account).OfFollowers(firstMs, times[^1].ScheduledMs));
