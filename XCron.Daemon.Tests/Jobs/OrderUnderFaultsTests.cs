@@ -6,7 +6,7 @@ using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
@@ -312,7 +312,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
 
         var task = _world.Tasks.FindByName("job")!;
         var report = new RunReports(_world.Tasks, null, Zone.Utc, _world.Clock.NowMs)
-            .Of(task, new TaskAccount(task, _world.Tasks.Failures).At(JobWorld.StartMs + 170_000));
+            .Of(task, new TaskRunsView(task, _world.Tasks.Failures).At(JobWorld.StartMs + 170_000));
         Assert.That(answer.Message, Does.Contain("16 runs in progress"));
         Assert.That((report.Repair, report.Next!.Action), Is.EqualTo(("retry", "inspect")));
     }

@@ -1,8 +1,8 @@
 using System.Net;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -61,7 +61,7 @@ internal sealed class RareDebtTests
 
         await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(20)}\"");
 
-        var time = TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).At(Ms(20));
+        var time = TaskRunsView.WithoutFailureLog(world.Tasks.FindByName("job")!).At(Ms(20));
         Assert.That(time.Status, Is.EqualTo(TimeStatus.Dismissed));
     }
 
@@ -79,7 +79,7 @@ internal sealed class RareDebtTests
 
         await world.OnJobAsync("updateTask", "\"only_latest\": true");
 
-        var unsettled = TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).Unsettled;
+        var unsettled = TaskRunsView.WithoutFailureLog(world.Tasks.FindByName("job")!).Unsettled;
         Assert.That(unsettled.Select(static time => time.ScheduledMs), Is.EqualTo([Ms(20)]));
     }
 
@@ -114,7 +114,7 @@ internal sealed class RareDebtTests
         await world.OnJobAsync("updateTask", "\"format\": \"0 3 * * *\"");
 
         Assert.That(await world.RowsAsync(), Is.EqualTo("20.500 failed, 30.500 failed"));
-        Assert.That(TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).Unsettled, Is.Empty);
+        Assert.That(TaskRunsView.WithoutFailureLog(world.Tasks.FindByName("job")!).Unsettled, Is.Empty);
     }
 
     [Test]

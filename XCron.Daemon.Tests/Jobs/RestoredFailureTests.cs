@@ -1,7 +1,7 @@
 using System.Net;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.State;
 
@@ -47,8 +47,8 @@ internal sealed class RestoredFailureTests
         {
             Assert.That(world.Calls, Has.Count.EqualTo(calls));
             Assert.That(world.Tasks.Failures.Read(), Has.Length.EqualTo(listed));
-            Assert.That((task.HasFailed, new RecordAccount(task).OutstandingCount), Is.EqualTo((false, 0)));
-            Assert.That(new TaskAccount(task, world.Tasks.Failures).Unsettled, Is.Empty);
+            Assert.That((task.HasFailed, new RecordRunsView(task).OutstandingCount), Is.EqualTo((false, 0)));
+            Assert.That(new TaskRunsView(task, world.Tasks.Failures).Unsettled, Is.Empty);
         }
     }
 

@@ -1,7 +1,7 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -36,12 +36,12 @@ internal sealed class ChainChecks(History history, Action<string> wrong)
     private static string[] WordsOf(TaskRecord? task) =>
         task is null ? [] : TaskChronicle.DefinitionOf(task).Format.Split(' ');
 
-    private static IEnumerable<RunAccount> NewRuns(LogEvent happened)
+    private static IEnumerable<RunView> NewRuns(LogEvent happened)
     {
         var known = RunsOf(happened.Before).Select(static run => run.Sequence).ToHashSet();
         return RunsOf(happened.After).Where(run => run.Sequence != 0 && !known.Contains(run.Sequence));
 
-        static List<RunAccount> RunsOf(TaskRecord? task) => task is null ? [] : new RecordAccount(task).Runs;
+        static List<RunView> RunsOf(TaskRecord? task) => task is null ? [] : new RecordRunsView(task).Runs;
     }
 
     private static bool IsFollowing(LogEvent happened) =>

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -47,11 +47,11 @@ internal sealed class DebtWitness(SimulationWorld world)
             .SelectMany(static entry => entry.Tasks.Append(entry.TaskId)),
     ];
 
-    private static long[] FindShownWithWork(TaskAccount account) =>
+    private static long[] FindShownWithWork(TaskRunsView view) =>
     [
-        .. from debt in account.Debts
+        .. from debt in view.Debts
            where debt is { Status: not null, Work: <= Work.NotStarted }
-               && account.At(debt.ScheduledMs).Work > Work.NotStarted
+               && view.At(debt.ScheduledMs).Work > Work.NotStarted
            select debt.ScheduledMs,
     ];
 
@@ -99,7 +99,7 @@ internal sealed class DebtWitness(SimulationWorld world)
             {
                 Incident = incident, EditedMs = isKnown ? EditedMsOf(command, record.Id) : record.CreateTimeMs,
                 IsAlerted = alerted.Contains(record.Id),
-                ShownWithWork = record.IsFollower ? FindShownWithWork(state.AccountOf(record)) : [],
+                ShownWithWork = record.IsFollower ? FindShownWithWork(state.ViewOf(record)) : [],
             });
             _known[record.Id] = changed[^1];
         }

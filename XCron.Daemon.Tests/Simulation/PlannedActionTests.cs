@@ -1,9 +1,9 @@
 using System.Text.Json;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -185,7 +185,7 @@ internal sealed class PlannedActionTests
         }
 
         private List<long> TimesOf(string name, TimeStatus status) => State.Find(_ids[name]) is { } task
-            ? [.. State.AccountOf(task).Times.Where(time => State.AccountOf(task).At(time).Status == status)]
+            ? [.. State.ViewOf(task).Times.Where(time => State.ViewOf(task).At(time).Status == status)]
             : [];
 
         private void Change(int number, bool createsPaused)

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
 /// Which times of a task are certainly settled after a log entry. It learns this from the ends of runs and from the
-/// dismissals in the log, and never asks the product's account.
+/// dismissals in the log, and never asks the product's view.
 /// </summary>
 internal sealed record RepairModel(DebtView Task, long AtMs)
 {

@@ -1,8 +1,8 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -59,7 +59,8 @@ internal sealed class TaskChronicle(TaskId id, int story)
         {
             if (Grants.TryGetValue((run.Sequence, run.Attempt), out var earlier)
                 && earlier.By.AtMs < earlier.Run.ScheduledMs
-                && happened.Before is { } before && TaskAccount.WithoutFailureLog(before).FindRun(run.Sequence) is null)
+                && happened.Before is { } before
+                && TaskRunsView.WithoutFailureLog(before).FindRun(run.Sequence) is null)
                 Rewound.Add(run.Sequence);
             Grants[(run.Sequence, run.Attempt)] = (happened, run);
         }

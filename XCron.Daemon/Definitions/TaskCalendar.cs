@@ -1,10 +1,10 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -100,14 +100,14 @@ internal static class TaskCalendar
         else if (hasSameFields && !keepsPlan)
         {
             // The new plan takes over what the task has used. A task that had no calendar has no marks yet.
-            plan.UsedMs = record.Plan?.UsedMs ?? new RecordAccount(record).PassedDueMs;
+            plan.UsedMs = record.Plan?.UsedMs ?? new RecordRunsView(record).PassedDueMs;
             plan.UsedMark = record.Plan?.UsedMark ?? (plan.UsedMs == 0 ? 0 : planner.MarkWithoutCalendar(plan.UsedMs));
             plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
         }
 
         // Plan the task at once if that only sets the next due time, which is all that an update can do. If it also
         // skips times, drops the queued time or may move debts, the plan stays outdated for the owner.
-        if (new RecordAccount(record).DebtCount == 0
+        if (new RecordRunsView(record).DebtCount == 0
             && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
         {
             update.NextDueMs = claim.NextDueMs;

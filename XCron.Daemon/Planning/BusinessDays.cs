@@ -1,9 +1,9 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning;
@@ -16,23 +16,23 @@ namespace XCron.Daemon.Planning;
 /// A task ran on Monday at 02:00, and was moved to 04:00 on Tuesday. Asked for Monday at 04:00, this class finds the
 /// run of 02:00, so that Monday's work is not done again.
 /// </remarks>
-/// <param name="account">The account of a task that has its settled times.</param>
+/// <param name="view">The view of a task that has its settled times.</param>
 /// <param name="zone">The result of <see cref="ZoneOf"/>. If it is null, times are not grouped by day.</param>
-internal sealed class BusinessDays(TaskAccount account, Zone? zone)
+internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
 {
     /// <summary>
     /// If this many runs in a row are on different days, the schedule is taken to run at most once a day.
     /// </summary>
     private const int ComparedRuns = 400;
 
-    public TaskAccount Account => account;
+    public TaskRunsView View => view;
 
-    private SettledTimes Settled => account.Task.Settled!;
+    private SettledTimes Settled => view.Task.Settled!;
 
     /// <summary>
     /// The times that have a run or a debt, by the start of their day. Those with an own body are left out.
     /// </summary>
-    private ILookup<long, TimeAccount> KnownByDay => field ??= account.Times.Select(account.At)
+    private ILookup<long, TimeView> KnownByDay => field ??= view.Times.Select(view.At)
         .Where(static time => time is { HasOwnBody: false } && HasRunOrDebt(time))
         .ToLookup(time => DayOf(time.ScheduledMs).FirstMs);
 
@@ -66,7 +66,7 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     /// Works for any task. If the task stores no settled times, they are computed from the runs that it remembers.
     /// </summary>
     public static BusinessDays Of(TaskRecord task, IEnumerable<TaskRecord> chain, IFailedRuns failures, Zone? zone) =>
-        new(new TaskAccount(task with { Settled = SettledRules.Of(task, chain) }, failures), zone);
+        new(new TaskRunsView(task with { Settled = SettledRules.Of(task, chain) }, failures), zone);
 
     /// <summary>
     /// The time of the run that this time's day has had, is owed or has next. Null if there is none. If the task knows
@@ -74,7 +74,7 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     /// </summary>
     public long? FindRun(long timeMs)
     {
-        if (HasRunOrDebt(account.At(timeMs)) || Settled.IsDone(timeMs) || Settled.IsDismissed(timeMs))
+        if (HasRunOrDebt(view.At(timeMs)) || Settled.IsDone(timeMs) || Settled.IsDismissed(timeMs))
             return timeMs;
         if (zone is null)
             return null;
@@ -83,8 +83,8 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
         var (firstMs, lastMs) = DayOf(timeMs);
         return Settled.Between(firstMs, lastMs)
             .Concat(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
-            .Concat(account.Debts.Select(static debt => debt.ScheduledMs))
-            .Append(account.Task.QueuedDueMs).Append(account.Task.NextDueMs)
+            .Concat(view.Debts.Select(static debt => debt.ScheduledMs))
+            .Append(view.Task.QueuedDueMs).Append(view.Task.NextDueMs)
             .Where(otherMs => firstMs <= otherMs && otherMs <= lastMs && IsOfCron(otherMs))
             .Select(static otherMs => (long?)otherMs).FirstOrDefault();
     }
@@ -115,7 +115,7 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     /// Whether the time is that of a run by hand outside the schedule. Before 0.7, such a run had no mark. It is then
     /// recognised by its time, which has milliseconds.
     /// </summary>
-    public static bool IsExtra(TimeAccount time)
+    public static bool IsExtra(TimeView time)
     {
         // Only the times of a schedule become debts.
         if (time.Debt is not null)
@@ -126,7 +126,7 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     /// <summary>Whether a cron expression can have given this time. Its times are whole seconds.</summary>
     public static bool IsOfCron(long timeMs) => timeMs % 1000 == 0;
 
-    private static bool HasRunOrDebt(TimeAccount time) => time is not { Latest: null, Debt: null };
+    private static bool HasRunOrDebt(TimeView time) => time is not { Latest: null, Debt: null };
 
     private (long FirstMs, long LastMs) DayOf(long timeMs) =>
         zone?.DateOf(timeMs) is { } day ? (zone.StartOf(day), zone.EndOf(day)) : (timeMs, timeMs);

@@ -1,7 +1,7 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning;
@@ -189,7 +189,7 @@ internal sealed class CalendarPlanner
     private static TaskRecord DropQueued(TaskRecord task, CalendarPlan plan)
     {
         var withoutQueued = task with { QueuedDueMs = 0 };
-        var usedMs = Math.Max(task.QueuedDueMs - 1, new RecordAccount(withoutQueued).PassedDueMs);
+        var usedMs = Math.Max(task.QueuedDueMs - 1, new RecordRunsView(withoutQueued).PassedDueMs);
         if (plan.QueuedMark != 0)
         {
             plan.UsedMark = plan.QueuedMark - 1;
@@ -278,11 +278,11 @@ internal sealed class CalendarPlanner
     private long SkipKnownRuns(TaskRecord task, ClaimRun claim, DueTimes due, long nextMs)
     {
         var usedMs = claim.Plan.UsedMs;
-        var account = new RecordAccount(task);
+        var view = new RecordRunsView(task);
 
         // A row without a sequence is a skip. A skip at or after the next due time was made while the clock was ahead.
         // Its time is still to come, so it is not a known run.
-        var rows = account.Rows
+        var rows = view.Rows
             .Where(row => row.Sequence != 0 || task.NextDueMs == 0 || row.ScheduledMs < task.NextDueMs);
         List<long> known = [task.QueuedDueMs, .. rows.Select(static run => run.ScheduledMs)];
         foreach (var run in task.Runs)
@@ -290,7 +290,7 @@ internal sealed class CalendarPlanner
 
         var isAmongUsedTimes = nextMs != 0 && nextMs <= usedMs;
         var mayReachKnownRun = isAmongUsedTimes
-            && (nextMs <= account.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs)));
+            && (nextMs <= view.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs)));
         if (mayReachKnownRun)
         {
             // Going on from nextMs could reach a time that has had a run, so the schedule goes on after all used times.

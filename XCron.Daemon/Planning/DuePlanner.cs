@@ -1,8 +1,8 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning;
@@ -132,7 +132,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         {
             // This may have been the last of max_runs. Only actual runs count, so another due time replaces it.
             var due = DueTimesOf(record, terms, schedule);
-            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new RecordAccount(record).LastDueMs);
+            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new RecordRunsView(record).LastDueMs);
         }
 
         claim.ExpireAtMs = expireAtMs(nowMs);
@@ -152,7 +152,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         // The replacement must come after the next due time as well. Before the drop is recorded, another claim can
         // take that time as the last of max_runs, and it must not be due a second time.
         var due = DueTimesOf(record, terms, schedule);
-        return due.NextRunAfter(Math.Max(new RecordAccount(record).LastDueMs, record.NextDueMs));
+        return due.NextRunAfter(Math.Max(new RecordRunsView(record).LastDueMs, record.NextDueMs));
     }
 
     /// <summary>The next due time that has not run yet. A future time can have run while the clock was ahead.</summary>
@@ -192,7 +192,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// the highest number has had none. That comparison saves the search of the history.
     /// </summary>
     private static bool HasRunAlready(TaskRecord record, long dueMs) =>
-        dueMs <= record.RunSequence && new RecordAccount(record).Remembers(dueMs);
+        dueMs <= record.RunSequence && new RecordRunsView(record).Remembers(dueMs);
 
     /// <summary>
     /// Whether the latest time of the schedule was run by a task that this task has replaced in a restore.

@@ -1,7 +1,7 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Planning;
 
@@ -29,7 +29,7 @@ internal static class EarlyRuns
         if (nowMs < FirstRightMs || task.NextDueMs <= nowMs + MarginMs)
             return false;
 
-        var hasUsedFutureTime = new RecordAccount(task).LastDueMs > nowMs + MarginMs;
+        var hasUsedFutureTime = new RecordRunsView(task).LastDueMs > nowMs + MarginMs;
         if (!hasUsedFutureTime)
             return false;
 

@@ -1,11 +1,11 @@
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.State.Runs;
@@ -73,7 +73,7 @@ internal sealed class FailureLogTests
 
         log.RunEnded(Task, first, version);
 
-        Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
+        Assert.That(new TaskRunsView(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
     }
 
     [TestCase(ClusterVersion.V09, true)]
@@ -88,7 +88,7 @@ internal sealed class FailureLogTests
         for (var number = 1; number < FailureLog.Kept; number++)
             log.RunEnded(Task, Failure(number), version);
 
-        Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
+        Assert.That(new TaskRunsView(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
     }
 
     private static FailureLog Fill(ClusterVersion version)

@@ -2,9 +2,9 @@ using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;
@@ -30,9 +30,9 @@ internal sealed record StateAccess
 
     public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    public TaskAccount AccountOf(TaskRecord task) => Tasks.AccountOf(task);
+    public TaskRunsView ViewOf(TaskRecord task) => Tasks.ViewOf(task);
 
-    public RepairCheck CheckOf(TaskRecord task) => new(Tasks, AccountOf(task), NowMs);
+    public RepairCheck CheckOf(TaskRecord task) => new(Tasks, ViewOf(task), NowMs);
 
     public IEnumerable<TaskQueue> AllQueues() => VisibleQueues.Of(Tasks, Guard?.Prefix, NowMs);
 

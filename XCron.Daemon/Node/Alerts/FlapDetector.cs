@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Node.Alerts;
 
@@ -83,7 +83,7 @@ internal sealed class FlapDetector
     /// <summary>Oldest first.</summary>
     private List<FinishedRun> NewRunsOf(TaskRecord task) =>
     [
-        .. new RecordAccount(task).NewestRows(MaxRowsRead)
+        .. new RecordRunsView(task).NewestRows(MaxRowsRead)
             .Where(run => run.Status != RunStatus.Skipped && run.EndMs > LastEndMs).Reverse(),
     ];
 

@@ -1,7 +1,7 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
@@ -115,7 +115,7 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
             var detector = FlapDetector.At(Math.Max(sentMs, deliveredMs), task);
 
             // The flapping may have started before the history begins. Its end must then still be reported.
-            var mayBeOlder = detector.DependsOnEarlierRuns && new RecordAccount(task).ForgottenUntilMs != 0;
+            var mayBeOlder = detector.DependsOnEarlierRuns && new RecordRunsView(task).ForgottenUntilMs != 0;
             if (!detector.IsFlapping && !mayBeOlder)
                 continue;
             _detectors[task.Id] = detector;

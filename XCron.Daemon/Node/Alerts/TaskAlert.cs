@@ -3,9 +3,9 @@ using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
@@ -16,7 +16,7 @@ namespace XCron.Daemon.Node.Alerts;
 internal sealed class TaskAlert
 {
     private readonly Incident _incident;
-    private readonly TaskAccount? _account;
+    private readonly TaskRunsView? _view;
     private readonly ITaskReader? _tasks;
     private readonly Zone _zone;
 
@@ -37,14 +37,14 @@ internal sealed class TaskAlert
         }
 
         var reports = new RunReports(tasks, team, options.Zone, nowMs);
-        _account = tasks.AccountOf(task);
+        _view = tasks.ViewOf(task);
         _zone = reports.ZoneOf(task);
         Blocker = Backlog.Of(task, tasks, nowMs) is { } backlog ? reports.Of(backlog, task) : null;
 
         if (IsOutstanding)
-            Own = reports.OfOutstanding(_account) ?? AsStored();
+            Own = reports.OfOutstanding(_view) ?? AsStored();
         else
-            Own = !IsOver && FindFailed(_account, incident) is { } failed ? reports.Of(task, failed) : AsStored();
+            Own = !IsOver && FindFailed(_view, incident) is { } failed ? reports.Of(task, failed) : AsStored();
     }
 
     /// <summary>The task's failed run, or its oldest outstanding one.</summary>
@@ -65,15 +65,15 @@ internal sealed class TaskAlert
     }
 
     /// <summary>The title of the task. Empty if it has none, or if the task is gone.</summary>
-    public string Title => _account?.Task.Definition.Title ?? "";
+    public string Title => _view?.Task.Definition.Title ?? "";
 
     /// <summary>Whether the task is in order, and its chain has no outstanding run left.</summary>
-    public bool HasCaughtUp => _account is { Task: { Ordering.WaitsForEarlierTimes: true } task } && Blocker is null
-        && _tasks!.Order.OpenUpTo(task).All(static step => new RecordAccount(step).OutstandingCount == 0);
+    public bool HasCaughtUp => _view is { Task: { Ordering.WaitsForEarlierTimes: true } task } && Blocker is null
+        && _tasks!.Order.OpenUpTo(task).All(static step => new RecordRunsView(step).OutstandingCount == 0);
 
     /// <summary>The outstanding runs with their causes, or else the error.</summary>
-    public string Detail => IsOutstanding && _account is { OutstandingCount: > 0 }
-        ? DebtCauses.Describe(_account.Task, _tasks!.Order.CauseOf, _zone).English
+    public string Detail => IsOutstanding && _view is { OutstandingCount: > 0 }
+        ? DebtCauses.Describe(_view.Task, _tasks!.Order.CauseOf, _zone).English
         : Own.Error ?? "";
 
     private TaskId Id => new((long)_incident.Subject);
@@ -135,8 +135,8 @@ internal sealed class TaskAlert
     }
 
     /// <summary>The time of the incident's run. If that is settled by now, the next time that needs a repair.</summary>
-    private static TimeAccount? FindFailed(TaskAccount account, Incident incident) =>
-        account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time : account.NextRepair;
+    private static TimeView? FindFailed(TaskRunsView view, Incident incident) =>
+        view.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time : view.NextRepair;
 
     /// <summary>Says how many runs are outstanding, or how many have failed. Null for a single failure.</summary>
     private Wording? DescribeTotal()
@@ -150,7 +150,7 @@ internal sealed class TaskAlert
 
     /// <summary>A later success says nothing about the days before it.</summary>
     private Wording? DescribeUnresolved() =>
-        AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftIncomplete) ?? 0);
+        AlertMessages.StillUnresolved(_view?.Unsettled.Count(IsLeftIncomplete) ?? 0);
 
     private Message OfEnd(bool isNew)
     {
@@ -179,7 +179,7 @@ internal sealed class TaskAlert
     /// Whether a time is outstanding, or its run has ended without paying its debt. A failed run that is marked as
     /// extra counts too: it has no debt that would show the failure.
     /// </summary>
-    private static bool IsLeftIncomplete(TimeAccount time) =>
+    private static bool IsLeftIncomplete(TimeView time) =>
         time.Debt is { State: DebtState.Outstanding } or { Status: not null }
         || (time.Status == TimeStatus.Failed && time.Latest?.Marks.HasFlag(RunMarks.Extra) == true);
 

@@ -1,9 +1,9 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.History;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -237,7 +237,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         var timeMs = Math.Max(times.ScheduledMs, times.UntilMs);
 
         // With UntilMs, a range of times was dismissed, and the row names no run.
-        var run = times.UntilMs != 0 ? null : new RecordAccount(task).Runs.Find(one => one.ScheduledMs == timeMs);
+        var run = times.UntilMs != 0 ? null : new RecordRunsView(task).Runs.Find(one => one.ScheduledMs == timeMs);
         var dismissed = Unsent(timeMs, run?.Sequence ?? 0) with { MissedUntilMs = times.UntilMs };
         Add(task, dismissed, HistoryStatus.Dismissed, _author);
     }

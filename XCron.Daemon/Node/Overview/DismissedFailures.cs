@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
@@ -28,10 +28,10 @@ internal sealed class DismissedFailures(ITaskReader tasks)
     }
 
     /// <summary>Reads the history of a task in a loaded state. It keeps runs that have ended since the load.</summary>
-    public void Seed(RecordAccount account)
+    public void Seed(RecordRunsView view)
     {
-        if (account.Rows.Find(IsDismissedFailure) is { } failure && !account.IsOneTime)
-            _latestEndMs.TryAdd(account.Task.Id, failure.EndMs);
+        if (view.Rows.Find(IsDismissedFailure) is { } failure && !view.IsOneTime)
+            _latestEndMs.TryAdd(view.Task.Id, failure.EndMs);
     }
 
     public void Remove(TaskId task) => _latestEndMs.TryRemove(task, out _);
@@ -53,15 +53,15 @@ internal sealed class DismissedFailures(ITaskReader tasks)
             .Select(static entry => entry.Decode()).ToLookup(static change => change.TaskId);
         foreach (var task in ids.Select(id => tasks.Find(new TaskId(id))).OfType<TaskRecord>())
         {
-            var account = tasks.AccountOf(task);
+            var view = tasks.ViewOf(task);
             var id = task.Id.Value;
             var ownChanges = changes[id].Concat(changes[0].Where(summary => summary.Tasks.Contains(id)))
                 .OrderBy(static change => change.Order).ToList();
-            var failed = account.Rows.FindAll(run =>
+            var failed = view.Rows.FindAll(run =>
                 IsDismissedFailure(run)
                 && nowMs - run.EndMs < ShownMs
                 && WasSentAfterDismissal(run, ownChanges)
-                && IsLatestOfItsTime(run, account));
+                && IsLatestOfItsTime(run, view));
 
             // The rows are newest first, so the trouble began with the last of them.
             if (failed is [var latest, ..])
@@ -73,8 +73,8 @@ internal sealed class DismissedFailures(ITaskReader tasks)
 
     private static bool IsDismissedFailure(FinishedRun run) => run is { Status: RunStatus.Failed, IsDismissed: true };
 
-    private static bool IsLatestOfItsTime(FinishedRun run, TaskAccount account) =>
-        account.At(run.ScheduledMs).Latest?.Ended == run;
+    private static bool IsLatestOfItsTime(FinishedRun run, TaskRunsView view) =>
+        view.At(run.ScheduledMs).Latest?.Ended == run;
 
     private static bool WasSentAfterDismissal(FinishedRun run, List<ChangeEntry> oldestFirst)
     {

@@ -2,11 +2,11 @@ using System.Diagnostics;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
@@ -224,13 +224,13 @@ internal sealed class IncompleteRuns
     /// </summary>
     private IncompleteRun? JudgeExpired(in TaskFrame task, long nowMs)
     {
-        var account = _tasks.AccountOf(task.ToRecord(queue: null));
+        var view = _tasks.ViewOf(task.ToRecord(queue: null));
 
         // With retry.for, a run that has expired stays a problem. Otherwise it is a notice for a day.
-        var isProblem = account.Task.RetriesForTime;
-        var expired = account.Skips.FindAll(skip => RunEnding.IsSkipAtDeadline(skip)
+        var isProblem = view.Task.RetriesForTime;
+        var expired = view.Skips.FindAll(skip => RunEnding.IsSkipAtDeadline(skip)
             && (isProblem || nowMs - skip.EndMs < ExpiryIsShownMs)
-            && account.At(skip.ScheduledMs) is { Status: TimeStatus.Skipped, Debt: null });
+            && view.At(skip.ScheduledMs) is { Status: TimeStatus.Skipped, Debt: null });
         if (expired.Count == 0)
             return null;
 

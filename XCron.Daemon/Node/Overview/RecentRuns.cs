@@ -1,9 +1,9 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
@@ -415,13 +415,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         if (!record.Runs.IsEmpty || record.HasFailed)
             NoteCurrentState(record);
-        var account = new RecordAccount(record);
-        var history = account.Rows;
-        _dismissed.Seed(account);
+        var view = new RecordRunsView(record);
+        var history = view.Rows;
+        _dismissed.Seed(view);
         stored.SkipCount += record.MissedCount;
         if (record.MissedCount > 0 && history.Find(RunEnding.IsSkipAtDeadline) is { } expiry)
             NoteExpiry(record, expiry);
-        stored.ForgottenUntilMs = Math.Max(stored.ForgottenUntilMs, account.ForgottenUntilMs);
+        stored.ForgottenUntilMs = Math.Max(stored.ForgottenUntilMs, view.ForgottenUntilMs);
         foreach (var run in history)
         {
             stored.LatestScheduledMs = Math.Max(stored.LatestScheduledMs, run.LastScheduledMs);
@@ -499,7 +499,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private void NoteCurrentState(TaskRecord seen)
     {
         // The rows are newest first, so this is the oldest failure since the last success.
-        var firstFailure = new RecordAccount(seen).Rows
+        var firstFailure = new RecordRunsView(seen).Rows
             .TakeWhile(static run => run.Status != RunStatus.Ok)
             .LastOrDefault(static run => run.Status == RunStatus.Failed);
         lock (_lock)
@@ -510,7 +510,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (record is { OpenFailure: { } open })
             {
                 var sinceMs = Math.Min((firstFailure ?? open).EndMs, open.EndMs);
-                _failing.Add(record, sinceMs, new RecordAccount(record).LastFailureMs);
+                _failing.Add(record, sinceMs, new RecordRunsView(record).LastFailureMs);
             }
         }
     }

@@ -4,11 +4,11 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
@@ -44,11 +44,11 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// Returns what the check says about repairing a time. Null unless xcron has given the time up although the time
     /// needs a success.
     /// </summary>
-    public static RepairOutcome? Judge(RepairCheck check, TimeAccount time) =>
+    public static RepairOutcome? Judge(RepairCheck check, TimeView time) =>
         Repair.For(time) is Repair.Retry or Repair.MakeUp ? check.Of(time, RepairAsk.Advice).Outcome : null;
 
     /// <summary>A time needs no repair if another run does the work of its day.</summary>
-    public static string RepairOf(TimeAccount time, RepairOutcome? outcome) =>
+    public static string RepairOf(TimeView time, RepairOutcome? outcome) =>
         outcome is RepairOutcome.DayIsDone or RepairOutcome.DayHasOtherRun
             ? RepairWords.None
             : NameOf(Repair.For(time));
@@ -88,13 +88,13 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         // For example, a monthly report waits for the last nightly job to end. Nobody needs to act then.
         var isRunningNormally = run is { Cause: RunCauses.Running, Outstanding: false, Failures: 0 };
         var goesOnByItself = isRunningNormally || (backlog.IsResumedInTime && isVisible);
-        if (goesOnByItself && new RecordAccount(waiter).OutstandingCount == 0)
+        if (goesOnByItself && new RecordRunsView(waiter).OutstandingCount == 0)
             run = run with { Next = new() { Action = NextActions.Wait } };
         return run with { Blocks = true, Waiting = backlog.Waiting, NeedsPerson = backlog.NeedsPerson };
     }
 
     /// <summary>Reports a time that is not settled.</summary>
-    public TaskTime Of(TaskRecord task, TimeAccount time)
+    public TaskTime Of(TaskRecord task, TimeView time)
     {
         // CauseOf needs a debt. If the ledger does not list the time, a stand-in gets the status of its last result.
         var status = time.Result?.Status ?? time.Unresolved?.Status;
@@ -138,7 +138,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Step = isVisible ? ResponseValue.OrNull(step!.Definition.Name) ?? step.Id.ToString() : null,
             StoppedBy = stoppedBy,
             Run = stopped is not null && isVisible
-                ? Of(step!, tasks.AccountOf(step!).At(stopped.ScheduledMs))
+                ? Of(step!, tasks.ViewOf(step!).At(stopped.ScheduledMs))
                 : null,
             WaitsFor = isActive && stoppedBy is null && tasks.Order.HoldOfBackfill(first) is { } hold
                 ? Of(hold, team)
@@ -151,18 +151,18 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// <summary>
     /// Reports the failed run that a person should repair first. Null if no failed run needs a success.
     /// </summary>
-    public TaskTime? OfFailure(TaskAccount account)
+    public TaskTime? OfFailure(TaskRunsView view)
     {
-        var time = account.NextRepair;
-        if (time is null && account.Task.OpenFailure is { } failure)
-            time = account.At(failure.ScheduledMs);
-        return time is { IsUnsettled: true } ? Of(account.Task, time) : null;
+        var time = view.NextRepair;
+        if (time is null && view.Task.OpenFailure is { } failure)
+            time = view.At(failure.ScheduledMs);
+        return time is { IsUnsettled: true } ? Of(view.Task, time) : null;
     }
 
     /// <summary>The oldest outstanding run; null if there is none.</summary>
-    public TaskTime? OfOutstanding(TaskAccount account) =>
-        account.Outstanding.FirstOrDefault() is { ScheduledMs: not 0 } oldest
-            ? Of(account.Task, account.At(oldest.ScheduledMs))
+    public TaskTime? OfOutstanding(TaskRunsView view) =>
+        view.Outstanding.FirstOrDefault() is { ScheduledMs: not 0 } oldest
+            ? Of(view.Task, view.At(oldest.ScheduledMs))
             : null;
 
     /// <summary>Reports a blocking run whose task does not exist, or belongs to another team.</summary>
@@ -176,14 +176,14 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         Next = new() { Action = isVisible ? NextActions.CreateTask : NextActions.AskOwner },
     };
 
-    private TaskTime Of(TaskRecord task, TimeAccount time, DebtCause cause)
+    private TaskTime Of(TaskRecord task, TimeView time, DebtCause cause)
     {
         var last = time.Result;
         var open = time.Latest?.Open;
         var job = open is { CanExpire: true } ? open.Job : null;
         var sequence = time.Latest?.Sequence ?? last?.Sequence ?? 0;
         var work = open is { IsUnderWay: true } ? Work.None : time.Work;
-        var check = new RepairCheck(tasks, tasks.AccountOf(task), nowMs);
+        var check = new RepairCheck(tasks, tasks.ViewOf(task), nowMs);
         var outcome = Judge(check, time);
         var pause = task.IsPausedByPerson ? task.Pause : null;
         var caution = CautionOf(outcome) ?? OtherCautionOf(task, time, cause);
@@ -221,7 +221,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     }
 
     /// <summary>Returns the caution for a time for which <see cref="CautionOf"/> has none, or null.</summary>
-    private static string? OtherCautionOf(TaskRecord task, TimeAccount time, DebtCause cause)
+    private static string? OtherCautionOf(TaskRecord task, TimeView time, DebtCause cause)
     {
         // A resume sends a run just as a retry does. So xcron does not advise it if the person had a reason for the
         // pause: a note, or an attempt that has failed.
@@ -235,9 +235,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// Lists the actions that a person can choose, advised or not: at most one that sends the run, and a dismissal. It
     /// lists only actions that xcron would accept, and that would change something.
     /// </summary>
-    private IEnumerable<NextStep> ActionsOf(RepairCheck check, TimeAccount time, DebtCause cause, NextStep advised)
+    private IEnumerable<NextStep> ActionsOf(RepairCheck check, TimeView time, DebtCause cause, NextStep advised)
     {
-        var task = check.Account.Task;
+        var task = check.View.Task;
         var (retry, dismiss) = CommandsOf(task, time);
         if (SendingActionOf(check, time, cause, advised, retry) is { } sending)
             yield return sending;
@@ -250,10 +250,10 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     }
 
     private NextStep? SendingActionOf(
-        RepairCheck check, TimeAccount time, DebtCause cause, NextStep advised, string retry)
+        RepairCheck check, TimeView time, DebtCause cause, NextStep advised, string retry)
     {
         // An action reaches only its own run, and a resume of this task alone would leave the others paused.
-        var task = check.Account.Task;
+        var task = check.View.Task;
         if (cause == DebtCause.Paused && IsPausedWithOthers(task))
             return null;
 
@@ -283,7 +283,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// Returns the command lines for a time. Each names its run or its time, so it still means the same run if somebody
     /// types it a day later.
     /// </summary>
-    private (string Retry, string Dismiss) CommandsOf(TaskRecord task, TimeAccount time)
+    private (string Retry, string Dismiss) CommandsOf(TaskRecord task, TimeView time)
     {
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
 
@@ -299,7 +299,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// Returns the host that has caused the error of a run. Null if the error may come from elsewhere, because the URL
     /// has changed or a worker has reported the error.
     /// </summary>
-    private static string? HostOf(TaskRecord task, TimeAccount time)
+    private static string? HostOf(TaskRecord task, TimeView time)
     {
         var isUrlChanged = time.Result!.IsUrlChanged || time.Latest?.Open is { IsUrlChanged: true };
         if (isUrlChanged || task.Definition.IsAsync)
@@ -314,9 +314,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// </summary>
     /// <param name="outcome">The result of <see cref="Judge"/>.</param>
     private (string Action, string Command) Decide(
-        RepairCheck check, TimeAccount time, DebtCause cause, RepairOutcome? outcome, string? caution)
+        RepairCheck check, TimeView time, DebtCause cause, RepairOutcome? outcome, string? caution)
     {
-        var task = check.Account.Task;
+        var task = check.View.Task;
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
         var show = CommandLines.Show(target);
         var retry = CommandsOf(task, time).Retry;

@@ -2,12 +2,12 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
@@ -120,7 +120,7 @@ internal sealed record TaskRun
     public static TaskRun Due(TaskRecord task, long dueMs) => new(task, isUrlChanged: false) { DueMs = dueMs };
 
     /// <summary>The row that shows a time: its latest run, the skipped times that it is in, or only the time.</summary>
-    public static TaskRun Of(TaskRecord task, TimeAccount time)
+    public static TaskRun Of(TaskRecord task, TimeView time)
     {
         if (time.Latest?.Open is { } open)
             return Of(task, open);

@@ -1,7 +1,7 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Node.Overview;
 
@@ -23,11 +23,11 @@ internal sealed class WatchedFigures(ITaskReader tasks)
         select (named.Name, LastSuccessMs(named.Task) / 1000);
 
     public IEnumerable<(string Name, long Count)> Outstanding() =>
-        from named in Named() select (named.Name, new RecordAccount(named.Task).OutstandingCount);
+        from named in Named() select (named.Name, new RecordRunsView(named.Task).OutstandingCount);
 
     private static long LastSuccessMs(TaskRecord task)
     {
-        var success = IsSuccess(task.LastRun!) ? task.LastRun : new RecordAccount(task).Rows.Find(IsSuccess);
+        var success = IsSuccess(task.LastRun!) ? task.LastRun : new RecordRunsView(task).Rows.Find(IsSuccess);
         return success?.EndMs ?? 0;
     }
 

@@ -1,11 +1,11 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
@@ -82,7 +82,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
         long SinceMsOf(TaskRecord task) =>
             failingSinceMs.TryGetValue(task.Id, out var sinceMs) || incidents.BeganMs.TryGetValue(task.Id, out sinceMs)
                 ? sinceMs
-                : scope.Tasks.AccountOf(task).LastFailureMs;
+                : scope.Tasks.ViewOf(task).LastFailureMs;
     }
 
     /// <summary>The latest come first. Those of tasks that are failing come last, as consequences.</summary>
@@ -93,7 +93,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
         foreach (var task in scope.Find(scope.Tasks.Unresolved.After(afterMs)))
         {
             var isFailing = IsFailing(task);
-            if (UnresolvedOf(scope.Tasks.AccountOf(task), afterMs, isFailing) is not [_, ..] times)
+            if (UnresolvedOf(scope.Tasks.ViewOf(task), afterMs, isFailing) is not [_, ..] times)
                 continue;
             families.Add(task.Id, task.Definition, new(NoticedMsOf(times), IsProblem: !isFailing)
             {
@@ -113,7 +113,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
     private static Finding? WithSeverity(Finding? found, IncompleteFamily family) =>
         found is null ? null : found with { Severity = FamilyFindings.OfFailure(family) };
 
-    private static long NoticedMsOf(List<TimeAccount> times) =>
+    private static long NoticedMsOf(List<TimeView> times) =>
         times.Min(static time => time.Unresolved!.Value.NoticedMs);
 
     /// <summary>If the example has recovered since it was read, another task takes its place.</summary>
@@ -150,20 +150,20 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
     private bool IsFailing(TaskRecord task) => task.HasFailed || (task.IsWatched && HasOlderFailureWithoutDebt(task));
 
     /// <summary>The unresolved times of a task that no other problem shows, oldest first.</summary>
-    private List<TimeAccount> UnresolvedOf(TaskAccount account, long afterMs, bool isFailing)
+    private List<TimeView> UnresolvedOf(TaskRunsView view, long afterMs, bool isFailing)
     {
-        var task = account.Task;
+        var task = view.Task;
         if (task.Unresolved is null || UnresolvedRules.NeedsOnlyLatest(task, scope.Tasks.Order.FirstOf(task)))
             return [];
 
         // A time is still due if a clock was ahead when it was missed.
-        var failingMs = isFailing ? account.NextRepair?.ScheduledMs : null;
+        var failingMs = isFailing ? view.NextRepair?.ScheduledMs : null;
         return
         [
             .. from entry in task.Unresolved.All
                where entry.NoticedMs > afterMs && entry.ScheduledMs != failingMs
                where !task.IsStillDue(entry.ScheduledMs) && !Backfills.HasYetToDo(task, entry.ScheduledMs, scope.Tasks)
-               let time = account.At(entry.ScheduledMs)
+               let time = view.At(entry.ScheduledMs)
                where time is { IsUnsettled: true, Debt: null, Unresolved: not null }
                select time,
         ];
@@ -171,12 +171,12 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
 
     private Finding? OfUnresolved(TaskRecord task, long afterMs)
     {
-        var account = scope.Tasks.AccountOf(task);
+        var view = scope.Tasks.ViewOf(task);
         var isFailing = IsFailing(task);
-        if (UnresolvedOf(account, afterMs, isFailing) is not [var oldest, ..] times)
+        if (UnresolvedOf(view, afterMs, isFailing) is not [var oldest, ..] times)
             return null;
 
-        return Of(TaskProblems.RunsUnresolved, account, _reports.Of(task, oldest), times.Count) with
+        return Of(TaskProblems.RunsUnresolved, view, _reports.Of(task, oldest), times.Count) with
         {
             Count = times.Count,
             Since = new Moment(NoticedMsOf(times)),
@@ -191,16 +191,16 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
     /// success of Tuesday's run does not do its work.
     /// </summary>
     private bool HasOlderFailureWithoutDebt(TaskRecord task) =>
-        !task.HasFailed && scope.Tasks.AccountOf(task).NextRepair is { Debt: null };
+        !task.HasFailed && scope.Tasks.ViewOf(task).NextRepair is { Debt: null };
 
     /// <summary>
     /// Builds the finding for one task. If it has several runs to retry, the first action retries them all.
     /// </summary>
-    private Finding Of(ProblemKind kind, TaskAccount account, TaskTime? run, long runCount)
+    private Finding Of(ProblemKind kind, TaskRunsView view, TaskTime? run, long runCount)
     {
-        var task = FoundTasks.Of(account.Task.Id, account.Task.Definition);
-        var canRetryAll = runCount > 1 && !account.Task.IsInOrder
-            && run?.Next?.Action == NextActions.Retry && RetriesOnlyProblems(account);
+        var task = FoundTasks.Of(view.Task.Id, view.Task.Definition);
+        var canRetryAll = runCount > 1 && !view.Task.IsInOrder
+            && run?.Next?.Action == NextActions.Retry && RetriesOnlyProblems(view);
         var retryAll = new NextStep
         {
             Action = OtherActions.RetryAll,
@@ -216,10 +216,10 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
     }
 
     /// <summary>Whether retry --all would send only outstanding or unresolved runs, and none with a caution.</summary>
-    private bool RetriesOnlyProblems(TaskAccount account)
+    private bool RetriesOnlyProblems(TaskRunsView view)
     {
-        var check = new RepairCheck(scope.Tasks, account, scope.NowMs);
-        return account.Unsettled.All(time => RunReports.Judge(check, time) switch
+        var check = new RepairCheck(scope.Tasks, view, scope.NowMs);
+        return view.Unsettled.All(time => RunReports.Judge(check, time) switch
         {
             // The command does not send these times.
             null or RepairOutcome.InDoubt => true,
@@ -230,8 +230,8 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
 
     private Finding OfFailing(TaskRecord task, long sinceMs)
     {
-        var account = scope.Tasks.AccountOf(task);
-        return Of(TaskProblems.TasksFailing, account, _reports.OfFailure(account), account.OutstandingCount) with
+        var view = scope.Tasks.ViewOf(task);
+        return Of(TaskProblems.TasksFailing, view, _reports.OfFailure(view), view.OutstandingCount) with
         {
             Count = 1,
             Since = Moment.OrNull(sinceMs),
@@ -254,15 +254,15 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
 
     private Finding? OfOutstanding(TaskRecord task)
     {
-        var account = scope.Tasks.AccountOf(task);
-        if (_reports.OfOutstanding(account) is not { } run)
+        var view = scope.Tasks.ViewOf(task);
+        if (_reports.OfOutstanding(view) is not { } run)
             return null;
 
         var (kind, causeTask) = CauseOf(task, run);
-        return Of(TaskProblems.RunsOutstanding, account, run, account.OutstandingCount) with
+        return Of(TaskProblems.RunsOutstanding, view, run, view.OutstandingCount) with
         {
-            Count = account.OutstandingCount,
-            Since = Moment.OrNull(account.Outstanding.First().DeadlineMs),
+            Count = view.OutstandingCount,
+            Since = Moment.OrNull(view.Outstanding.First().DeadlineMs),
             CausedBy = kind,
             CauseTaskId = causeTask?.Id.ToString(),
             CauseTaskName = causeTask?.Definition.Name,
@@ -283,7 +283,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
 
         // The run of this task, or of a step before it in its chain, may have failed for the same time.
         var failed = order.WithPredecessors(task).FirstOrDefault(step => scope.Shows(step.Id) && step.HasFailed
-            && scope.Tasks.AccountOf(step).At(timeMs) is { HasFailed: true, IsUnsettled: true });
+            && scope.Tasks.ViewOf(step).At(timeMs) is { HasFailed: true, IsUnsettled: true });
         return (failed is null ? null : TaskProblems.TasksFailing.Name, failed);
     }
 

@@ -161,9 +161,9 @@ internal sealed class FamilyFinder(ProblemScope scope)
     }
 
     private TaskTime ExampleRunOf(TaskRecord task, IncompleteFamily family) =>
-        scope.Reports.Of(task, scope.Tasks.AccountOf(task).At(family.Example.Last!.ScheduledMs));
+        scope.Reports.Of(task, scope.Tasks.ViewOf(task).At(family.Example.Last!.ScheduledMs));
 
-    private TaskTime? FailedRunOf(TaskRecord task) => scope.Reports.OfFailure(scope.Tasks.AccountOf(task));
+    private TaskTime? FailedRunOf(TaskRecord task) => scope.Reports.OfFailure(scope.Tasks.ViewOf(task));
 
     /// <summary>
     /// Returns an action for a whole family, or null if it would reach other tasks too. The command includes the team's

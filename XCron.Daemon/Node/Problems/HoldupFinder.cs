@@ -89,7 +89,7 @@ internal sealed class HoldupFinder(ProblemScope scope)
             scope.Tasks.Order.WithPredecessors(task).TakeWhile(step => step.IsInOrder && scope.Shows(step.Id))
                 .LastOrDefault(task);
 
-        bool IsLate(TaskRecord task) => scope.Tasks.AccountOf(task).OutstandingCount > 0;
+        bool IsLate(TaskRecord task) => scope.Tasks.ViewOf(task).OutstandingCount > 0;
 
         bool IsInTrouble(TaskRecord root) => scope.Shows(root.Id)
             && (IsLate(root) || root.HasFailed || incidents.Value.BeganMs.ContainsKey(root.Id));

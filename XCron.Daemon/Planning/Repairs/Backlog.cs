@@ -1,8 +1,8 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Planning.Repairs;
 
@@ -15,9 +15,9 @@ namespace XCron.Daemon.Planning.Repairs;
 /// Monday's time of "export". Monday and Tuesday of "pay" wait behind it.
 /// </remarks>
 /// <param name="Root">The time that holds back all others. It can belong to another task.</param>
-/// <param name="Time">The account of that time. Null if the task that is needed does not exist.</param>
+/// <param name="Time">The view of that time. Null if the task that is needed does not exist.</param>
 /// <param name="Waiting">How many due times of the task's chain wait behind the root.</param>
-internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
+internal sealed record Backlog(Hold Root, TimeView? Time, long Waiting)
 {
     /// <summary>Why the root has not succeeded. Null if its task does not exist.</summary>
     public DebtCause? Cause =>
@@ -70,7 +70,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         if (isFirstAmongDue)
             waiting--;
 
-        var time = root.Task is null ? null : new TaskAccount(root.Task, state.Failures).At(root.ScheduledMs);
+        var time = root.Task is null ? null : new TaskRunsView(root.Task, state.Failures).At(root.ScheduledMs);
         var backlog = new Backlog(root, time, Math.Max(0, waiting));
         var untilMs = backlog.Cause == DebtCause.Paused ? root.Task!.Pause?.UntilMs ?? 0 : 0;
         if (untilMs != 0)
@@ -88,9 +88,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     /// <summary>How many times have come that the schedule has yet to send.</summary>
     public static long CountDue(TaskRecord task, ITaskLookup state, long nowMs)
     {
-        var account = new RecordAccount(task);
+        var view = new RecordRunsView(task);
         var count = task.QueuedDueMs != 0 ? 1L : 0;
-        var afterMs = Math.Max(task.NextDueMs - 1, account.DismissedUntilMs);
+        var afterMs = Math.Max(task.NextDueMs - 1, view.DismissedUntilMs);
         if (task.NextDueMs != 0 && afterMs < nowMs)
         {
             // The next due time is counted separately. After a change of the hour, the schedule may not have it.
@@ -98,7 +98,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
             if (afterMs < task.NextDueMs)
                 count++;
             count += due?.Count(Math.Max(afterMs, task.NextDueMs), nowMs) ?? 0;
-            count -= account.Debts.Count(debt =>
+            count -= view.Debts.Count(debt =>
                 debt.State == DebtState.Dismissed && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
         }
 
@@ -148,7 +148,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     {
         if (task is not { IsInOrder: true, IsFollower: true })
             return null;
-        var hasOwnRun = new TaskAccount(task, state.Failures).At(timeMs).Latest is not null;
+        var hasOwnRun = new TaskRunsView(task, state.Failures).At(timeMs).Latest is not null;
         if (hasOwnRun)
             return null;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
@@ -73,7 +73,7 @@ internal static class DebtCauses
         [
             task.QueuedDueMs, task.NextRunMs,
             .. runs.Where(static run => run.State == RunState.NotBegun).Select(static run => run.RetryAtMs),
-            .. new RecordAccount(task).Rows
+            .. new RecordRunsView(task).Rows
                 .TakeWhile(run => run.Status == RunStatus.Skipped && run.ScheduledMs > beganMs)
                 .Select(static run => run.ScheduledMs),
         ];

@@ -1,9 +1,9 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning.Repairs;
@@ -13,7 +13,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// changed, or after a person has acted. <see cref="RepairCheck"/> asks before it allows a repair, so that the work is
 /// not done twice. It needs time zones, so the applier does not use it. Not thread-safe.
 /// </summary>
-internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long nowMs)
+internal sealed class NearbyRuns(ITaskReader tasks, TaskRunsView view, long nowMs)
 {
     private const long HourMs = 3_600_000;
 
@@ -26,7 +26,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     private const long MinWeeklyGapMs = 6 * 24 * HourMs;
 
     /// <summary>The first task of the chain. Its schedule and time zone hold for all steps.</summary>
-    private TaskRecord FirstStep => field ??= tasks.Order.FirstOf(account.Task);
+    private TaskRecord FirstStep => field ??= tasks.Order.FirstOf(view.Task);
 
     /// <summary>Whether the chain runs at fixed times of day, and not by an interval, a delay or by hand.</summary>
     private bool HasCron =>
@@ -45,8 +45,8 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             ? schedule.NextAfter
             : static _ => 0;
 
-    /// <summary>The times that the account lists, and the next due time, which can be 0.</summary>
-    private long[] KnownTimes => field ??= [.. account.Times.Append(account.Task.NextDueMs)];
+    /// <summary>The times that the view lists, and the next due time, which can be 0.</summary>
+    private long[] KnownTimes => field ??= [.. view.Times.Append(view.Task.NextDueMs)];
 
     /// <summary>When the chain last got another zone, as far as the journal knows. 0 if it never has.</summary>
     private Lazy<long> ZoneChangedMs => field ??= new(() => tasks.Journal.Entries
@@ -65,9 +65,9 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// Monday's run at 02:00 fails, and a person moves the task to 04:00. That run succeeds on the same Monday. It is
     /// the result for 02:00, because a retry of 02:00 would do Monday's work again.
     /// </remarks>
-    public TimeAccount? OfSameDay(TimeAccount time)
+    public TimeView? OfSameDay(TimeView time)
     {
-        if (!SettledRules.AreKeptBy(account.Task) || !IsScheduledWork(time) || !HasCron)
+        if (!SettledRules.AreKeptBy(view.Task) || !IsScheduledWork(time) || !HasCron)
             return null;
 
         var day = Zone.DateOf(time.ScheduledMs);
@@ -91,7 +91,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// A weekly run fails on Monday, and a person moves the task to Tuesdays. Tuesday's run may be for the same week,
     /// so the result for Monday is Tuesday.
     /// </remarks>
-    public IEnumerable<long> FindOfOtherSchedule(TimeAccount time)
+    public IEnumerable<long> FindOfOtherSchedule(TimeView time)
     {
         if (!IsScheduledWork(time) || !HasCron)
             return [];
@@ -124,13 +124,13 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// <remarks>
     /// Monday's run at 02:00 fails. A run by hand on Monday at 09:00 counts, but not a run after Tuesday's 02:00.
     /// </remarks>
-    public long? FindSuccessByHand(TimeAccount time)
+    public long? FindSuccessByHand(TimeView time)
     {
         if (time.HasOwnBody || FirstStep.Definition is { Type: TaskType.OneShot } or { IsManual: true })
             return null;
 
-        var firstByHandMs = account.Rows.Where(IsSuccessByHand).Select(static run => run.ScheduledMs)
-            .Concat(account.Task.Settled?.ExtraBetween(time.ScheduledMs, nowMs) ?? [])
+        var firstByHandMs = view.Rows.Where(IsSuccessByHand).Select(static run => run.ScheduledMs)
+            .Concat(view.Task.Settled?.ExtraBetween(time.ScheduledMs, nowMs) ?? [])
             .Where(timeMs => timeMs > time.ScheduledMs)
             .Min(static timeMs => (long?)timeMs);
         if (firstByHandMs is not { } byHandMs)
@@ -140,7 +140,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     }
 
     /// <summary>Another time of the same day that a person has dismissed, if the task runs at most daily.</summary>
-    public long? FindDismissedOfSameDay(TimeAccount time)
+    public long? FindDismissedOfSameDay(TimeView time)
     {
         if (time.HasOwnBody || !HasCron)
             return null;
@@ -148,12 +148,12 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         var day = Zone.DateOf(time.ScheduledMs);
         var firstMs = Zone.StartOf(day);
         var lastMs = Zone.EndOf(day);
-        var others = (account.Task.Settled?.Between(firstMs, lastMs) ?? []).Concat(KnownTimes)
+        var others = (view.Task.Settled?.Between(firstMs, lastMs) ?? []).Concat(KnownTimes)
             .Where(timeMs => timeMs != time.ScheduledMs && firstMs <= timeMs && timeMs <= lastMs);
         if (!others.Any() || !RunsOnceADay.Value)
             return null;
 
-        return others.Select(account.At)
+        return others.Select(view.At)
             .FirstOrDefault(static other => other is { Status: TimeStatus.Dismissed, HasOwnBody: false })?.ScheduledMs;
     }
 
@@ -169,7 +169,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         return nextMs != 0 && nextMs < beforeMs;
     }
 
-    private bool IsByHand(long timeMs) => account.At(timeMs).Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true;
+    private bool IsByHand(long timeMs) => view.At(timeMs).Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true;
 
     /// <summary>
     /// Only a task that stores its settled times marks a run as off the schedule. For other tasks, the time shows it:
@@ -182,14 +182,14 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// The times less than a day away, if the zone has changed since. The current zone does not say whether they were
     /// on the same day in the former zone.
     /// </summary>
-    private IEnumerable<TimeAccount> MayShareFormerDay(TimeAccount time) =>
+    private IEnumerable<TimeView> MayShareFormerDay(TimeView time) =>
         TimesBetween(time.ScheduledMs - MinDailyGapMs + 1, time.ScheduledMs + MinDailyGapMs - 1)
             .Where(other => other.ScheduledMs != time.ScheduledMs && HasZoneChangedSince(time, other));
 
     /// <summary>
     /// Whether the time comes from the current or a former schedule, and is not that of a run by hand outside it.
     /// </summary>
-    private static bool IsScheduledWork(TimeAccount time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
+    private static bool IsScheduledWork(TimeView time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
 
     private static bool ChangesZone(ChangeEntry change)
     {
@@ -206,10 +206,10 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// The scheduled times in a span that have succeeded, or still need to. A caller can also ask for dismissed times,
     /// because a person may have done their work by hand.
     /// </summary>
-    private IEnumerable<TimeAccount> TimesBetween(long firstMs, long lastMs, bool withDismissed = false) =>
-        (account.Task.Settled?.Between(firstMs, lastMs) ?? [])
+    private IEnumerable<TimeView> TimesBetween(long firstMs, long lastMs, bool withDismissed = false) =>
+        (view.Task.Settled?.Between(firstMs, lastMs) ?? [])
             .Concat(KnownTimes.Where(timeMs => timeMs != 0 && firstMs <= timeMs && timeMs <= lastMs)).Distinct()
-            .Select(account.At)
+            .Select(view.At)
             .Where(IsScheduledWork)
             .Where(time => time.IsUnsettled || time.Status == TimeStatus.Succeeded
                 || (withDismissed && time.Status == TimeStatus.Dismissed));
@@ -218,15 +218,15 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// For a follower's time that has had no run: the later times, up to the given end, that earlier steps of the chain
     /// still owe or have next. These times are on their way to the follower.
     /// </summary>
-    private IEnumerable<TimeAccount> ComingFromEarlierSteps(TimeAccount time, long lastMs) =>
-        from step in time.Latest is null ? tasks.Order.WithPredecessors(account.Task).Skip(1) : []
-        from timeMs in new RecordAccount(step).Debts.Where(static debt => debt.State != DebtState.Dismissed)
+    private IEnumerable<TimeView> ComingFromEarlierSteps(TimeView time, long lastMs) =>
+        from step in time.Latest is null ? tasks.Order.WithPredecessors(view.Task).Skip(1) : []
+        from timeMs in new RecordRunsView(step).Debts.Where(static debt => debt.State != DebtState.Dismissed)
             .Select(static debt => debt.ScheduledMs).Append(step.NextDueMs)
         where time.ScheduledMs < timeMs && timeMs <= lastMs
-        select new TimeAccount(timeMs) { Status = TimeStatus.Coming };
+        select new TimeView(timeMs) { Status = TimeStatus.Coming };
 
     /// <summary>Whether the zone was changed after the earlier of the two times.</summary>
-    private bool HasZoneChangedSince(TimeAccount one, TimeAccount other) =>
+    private bool HasZoneChangedSince(TimeView one, TimeView other) =>
         ZoneChangedMs.Value > Math.Min(one.ScheduledMs, other.ScheduledMs);
 
     private bool IsInCurrentSchedule(long timeMs) => NextAfter(timeMs - 1) == timeMs;
@@ -239,7 +239,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// Whether the other run may be for the same period as a time that only a former schedule had. gapMs is the period
     /// of the current schedule.
     /// </summary>
-    private bool MayReplace(TimeAccount other, TimeAccount time, long gapMs)
+    private bool MayReplace(TimeView other, TimeView time, long gapMs)
     {
         if (IsInCurrentSchedule(time.ScheduledMs))
             return false;
@@ -257,7 +257,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// same day. A run on Monday at 02:00 has a counterpart if the task now runs on Mondays at 04:00. It has none if
     /// the task now runs only on Tuesdays.
     /// </summary>
-    private bool LacksCounterpart(TimeAccount stored, TimeAccount time)
+    private bool LacksCounterpart(TimeView stored, TimeView time)
     {
         if (IsInCurrentSchedule(stored.ScheduledMs))
             return false;

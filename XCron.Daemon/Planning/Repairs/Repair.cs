@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Planning.Repairs;
@@ -17,13 +17,13 @@ internal abstract record Repair
     }
 
     /// <summary>The answer for lists, alerts and calls about many runs. It never sends a settled time.</summary>
-    public static Repair For(TimeAccount time) => time.IsUnsettled ? ForNamed(time) : new Nothing(time.Status);
+    public static Repair For(TimeView time) => time.IsUnsettled ? ForNamed(time) : new Nothing(time.Status);
 
     /// <summary>
     /// The answer for a person who names the time. That person can also send a dismissed time, but not a time that has
     /// succeeded or whose body is forgotten. The first line that fits decides.
     /// </summary>
-    public static Repair ForNamed(TimeAccount time) => time switch
+    public static Repair ForNamed(TimeView time) => time switch
     {
         { Status: TimeStatus.Succeeded } => new Nothing(time.Status),
         { Status: TimeStatus.Coming } or { Latest.IsOpen: true } or { IsDueAgain: true } => new Wait(time.Status),
@@ -38,7 +38,7 @@ internal abstract record Repair
     /// service can recognise a duplicate by its run id. They are left out only if the run would get a new id, that is,
     /// without <paramref name="keepsId"/>.
     /// </summary>
-    public static bool IsInDoubt(TaskRecord task, TimeAccount time, bool keepsId)
+    public static bool IsInDoubt(TaskRecord task, TimeView time, bool keepsId)
     {
         var work = WorkOf(time);
         if (!task.Definition.IsSentAtMostOnce)
@@ -51,7 +51,7 @@ internal abstract record Repair
     }
 
     /// <summary>The work of the latest run if that run has ended. Otherwise the work of all attempts.</summary>
-    private static Work WorkOf(TimeAccount time)
+    private static Work WorkOf(TimeView time)
     {
         if (time.Latest?.Ended is not { } run)
             return time.Work;

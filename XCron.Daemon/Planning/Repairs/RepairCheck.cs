@@ -1,11 +1,11 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -25,7 +25,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// warning. xcron itself does not advise that retry.
 /// </para>
 /// </remarks>
-internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long nowMs)
+internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long nowMs)
 {
     /// <summary>Nothing is to be done: the time has succeeded, or has a run that the caller has not seen.</summary>
     private static readonly RepairVerdict Known = new(RepairOutcome.Known);
@@ -39,21 +39,21 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     private static readonly RepairVerdict TooEarly =
         Refusal(RepairOutcome.Refused, ActionRefusals.EarlierStepOpen, ApiReason.EarlierTimeOpen);
 
-    public TaskAccount Account => account;
+    public TaskRunsView View => view;
 
-    public NearbyRuns Nearby => field ??= new(tasks, account, nowMs);
+    public NearbyRuns Nearby => field ??= new(tasks, view, nowMs);
 
-    private TaskRecord Task => account.Task;
+    private TaskRecord Task => view.Task;
 
     /// <summary>The verdict on a retry, a make-up or a repetition. The run will wait for its turn.</summary>
     /// <param name="time">The time to repair.</param>
     /// <param name="ask">Who asks, and for what.</param>
-    /// <param name="opening">How many runs of the task the call has opened since it read the account.</param>
+    /// <param name="opening">How many runs of the task the call has opened since it read the view.</param>
     /// <param name="isMeant">
     /// Says whether the latest run of the time is the run that the caller means. It is not if the caller has seen an
     /// earlier run. Null accepts any run.
     /// </param>
-    public RepairVerdict Of(TimeAccount time, RepairAsk ask, int opening = 0, Predicate<RunAccount>? isMeant = null)
+    public RepairVerdict Of(TimeView time, RepairAsk ask, int opening = 0, Predicate<RunView>? isMeant = null)
     {
         if (ask.UnlessSettled && time.IsForgotten)
             return Forgotten;
@@ -69,12 +69,12 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         var isOtherRun = time.Latest is { } latest && isMeant?.Invoke(latest) == false;
         if (isOtherRun)
             return Known;
-        if (new RepairCommands(tasks, account, nowMs, ask).For(time) is not { } command)
+        if (new RepairCommands(tasks, view, nowMs, ask).For(time) is not { } command)
             return Known;
 
         var logVerdict = command.Run is { } run
-            ? tasks.ManualRuns.Of(account, run, opening)
-            : tasks.ManualRuns.Of(account, command.Retry, opening);
+            ? tasks.ManualRuns.Of(view, run, opening)
+            : tasks.ManualRuns.Of(view, command.Retry, opening);
         if (logVerdict is ManualRunVerdict.Known)
             return Known;
 
@@ -95,11 +95,11 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// <summary>For runTask with a time, which gives a run only to a time that has had none.</summary>
     public RepairVerdict OfFirstRun(RunTask command)
     {
-        var time = account.At(command.ScheduledMs);
-        var isRemembered = account.Remembers(command.ScheduledMs);
+        var time = view.At(command.ScheduledMs);
+        var isRemembered = view.Remembers(command.ScheduledMs);
 
         // The runs of a one-time task are not known by their times.
-        var hasSucceeded = !account.IsOneTime && time is { Status: TimeStatus.Succeeded, HasOwnBody: false };
+        var hasSucceeded = !view.IsOneTime && time is { Status: TimeStatus.Succeeded, HasOwnBody: false };
 
         // A time can be known as succeeded although the task no longer has its run.
         if (hasSucceeded && !isRemembered)
@@ -109,7 +109,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
 
         // If the task remembers a run for the time, the log opens no second one. An extra run is for a time that the
         // schedule does not have.
-        var hasNothingToWeigh = isRemembered || account.IsOneTime || command.Extra;
+        var hasNothingToWeigh = isRemembered || view.IsOneTime || command.Extra;
         var verdict = hasNothingToWeigh ? new(RepairOutcome.Opens) : Weigh(time, new(RepairAsker.ByName));
         return verdict.Error is null ? verdict with { Command = new() { Run = command } } : verdict;
     }
@@ -118,7 +118,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// For runTask with again. A person has asked for the work a second time, so it is no objection that its day has
     /// had a run.
     /// </summary>
-    public RepairVerdict OfRepetition(RunTask command, RunAccount repeated)
+    public RepairVerdict OfRepetition(RunTask command, RunView repeated)
     {
         if (IsLeftToEarlierStep(repeated.ScheduledMs))
             return TooEarly;
@@ -126,7 +126,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         return new(RepairOutcome.Opens)
         {
             Command = new() { Run = command },
-            Warnings = FindPassedDeadline(account.At(repeated.ScheduledMs)) is { } late ? [late.Text] : [],
+            Warnings = FindPassedDeadline(view.At(repeated.ScheduledMs)) is { } late ? [late.Text] : [],
         };
     }
 
@@ -151,7 +151,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         new(outcome) { Error = new(ApiCode.Conflict, why, reason) };
 
     /// <summary>Whether the schedule has yet to use the time.</summary>
-    private bool IsLeftToSchedule(TimeAccount time)
+    private bool IsLeftToSchedule(TimeView time)
     {
         var hasNoRun = time is { Latest: null, HasOwnBody: false };
         var hasLostItsRun = time is { IsDueAgain: true, Status: not TimeStatus.Succeeded };
@@ -159,19 +159,19 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         return (hasNoRun || hasLostItsRun) && isToCome;
     }
 
-    private bool IsHeldBack(TimeAccount time) => tasks.Order.HoldOf(Task, time.ScheduledMs) is not null;
+    private bool IsHeldBack(TimeView time) => tasks.Order.HoldOf(Task, time.ScheduledMs) is not null;
 
     /// <summary>Whether the task has in_order, and an earlier step of its chain has yet to do this time.</summary>
     private bool IsLeftToEarlierStep(long timeMs) =>
         Task.IsInOrder && tasks.Order.WithPredecessors(Task).Skip(1).Any(step =>
             step.NextDueMs == timeMs
             || step.Runs.FindAt(timeMs) is { HasOwnBody: false }
-            || new RecordAccount(step).Owes(timeMs));
+            || new RecordRunsView(step).Owes(timeMs));
 
     /// <summary>
     /// For a time that the log would send: collects the objections, and turns them into warnings or a refusal.
     /// </summary>
-    private RepairVerdict Weigh(TimeAccount time, RepairAsk ask)
+    private RepairVerdict Weigh(TimeView time, RepairAsk ask)
     {
         var opens = time.Latest is not { IsOpen: true };
         var ofSameDay = opens ? Nearby.OfSameDay(time) : null;
@@ -199,7 +199,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         return new(opens ? RepairOutcome.Opens : RepairOutcome.Hastens) { Warnings = [.. warnings.OfType<Wording>()] };
     }
 
-    private Wording? FindWorkInProgress(TimeAccount time)
+    private Wording? FindWorkInProgress(TimeView time)
     {
         var untilMs = AttemptFailure.MayWorkUntilMs(Task, time.Latest?.Open?.LastAttempt ?? time.Latest?.Ended);
         return untilMs > nowMs ? RunWarnings.MayWorkUntil(FormatTime(untilMs)) : null;
@@ -209,7 +209,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// What people have done about a time that still needs a success. They may have done its work or made the work
     /// needless, but xcron cannot know that.
     /// </summary>
-    private IEnumerable<Objection> FindActionsOfPeople(TimeAccount time, RepairAsk ask)
+    private IEnumerable<Objection> FindActionsOfPeople(TimeView time, RepairAsk ask)
     {
         if (!time.IsUnsettled)
             yield break;
@@ -232,11 +232,11 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             yield return new(RepairOutcome.PredecessorRepaired, RunWarnings.PredecessorRepaired, stopsBulk);
     }
 
-    private static bool IsRepairedOrBeingRepaired(TimeAccount? time) =>
+    private static bool IsRepairedOrBeingRepaired(TimeView? time) =>
         time is { Status: TimeStatus.Succeeded or TimeStatus.Dismissed } or { Latest.Open.IsByHand: true };
 
     /// <summary>An objection if another run is for the same day, or may be for the same period.</summary>
-    private Objection? FindOtherRun(TimeAccount time, TimeAccount? ofSameDay)
+    private Objection? FindOtherRun(TimeView time, TimeView? ofSameDay)
     {
         if (ofSameDay is not null)
         {
@@ -254,7 +254,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// An objection if the time's deadline has passed. Tasks with in_order and backfills have no deadline.
     /// Without retry.for, the deadline is not checked for a run that is open already.
     /// </summary>
-    private Objection? FindPassedDeadline(TimeAccount time)
+    private Objection? FindPassedDeadline(TimeView time)
     {
         var open = time.Latest?.Open;
         var isOfBackfill = time.Latest?.Marks.HasFlag(RunMarks.Backfill) == true;
@@ -274,7 +274,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// When the deadline begins to count. A follower is due when its predecessor's run ends. If that run is forgotten,
     /// the time of the follower's own attempt is used.
     /// </summary>
-    private long DueMsOf(TimeAccount time)
+    private long DueMsOf(TimeView time)
     {
         // Only a run that a predecessor has opened has an AfterRun.
         if (time.Latest?.Ended is not { AfterRun.Length: > 0 } run)
@@ -288,7 +288,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     }
 
     /// <summary>A warning that the time may need no run. Null if the time is known to need a success.</summary>
-    private Wording? WhyNotNeeded(TimeAccount time)
+    private Wording? WhyNotNeeded(TimeView time)
     {
         if (time.Status == TimeStatus.Dismissed)
             return RunWarnings.WasDismissed;
@@ -296,7 +296,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return RunWarnings.PredecessorOpen;
 
         var storesTimes = Task.Settled is not null;
-        var isBeforeHistory = time.Status == TimeStatus.Unknown && time.ScheduledMs <= account.ForgottenUntilMs;
+        var isBeforeHistory = time.Status == TimeStatus.Unknown && time.ScheduledMs <= view.ForgottenUntilMs;
         if (time.IsForgotten || (isBeforeHistory && !storesTimes))
             return RunWarnings.NoLongerKept;
         if (time.Status != TimeStatus.NotOwed)
@@ -305,11 +305,11 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         return storesTimes && time.Result is null ? RunWarnings.NotOwed : RunWarnings.NotNeeded;
     }
 
-    private bool PredecessorOwes(TimeAccount time) =>
+    private bool PredecessorOwes(TimeView time) =>
         Task.Definition.After?.When == AfterWhen.Succeeds && PredecessorAt(time) is { IsUnsettled: true };
 
-    private TimeAccount? PredecessorAt(TimeAccount time) =>
-        tasks.Find(Task.Predecessor) is { } earlier ? tasks.AccountOf(earlier).At(time.ScheduledMs) : null;
+    private TimeView? PredecessorAt(TimeView time) =>
+        tasks.Find(Task.Predecessor) is { } earlier ? tasks.ViewOf(earlier).At(time.ScheduledMs) : null;
 
     private string FormatTime(long timeMs) => DebtCauses.Format(timeMs, tasks.ZoneOf(Task) ?? Zone.Utc);
 

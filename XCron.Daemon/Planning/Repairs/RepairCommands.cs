@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning.Repairs;
@@ -10,10 +10,10 @@ namespace XCron.Daemon.Planning.Repairs;
 /// attempt, with the same id. A make-up starts a run that has the id of the time. A repetition starts a run with a new
 /// id. <see cref="RepairCheck"/> then says whether the command may be sent.
 /// </summary>
-internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, long nowMs, RepairAsk ask)
+internal sealed class RepairCommands(ITaskReader tasks, TaskRunsView view, long nowMs, RepairAsk ask)
 {
     /// <summary>Null if the time needs nothing, or the schedule is still to send it.</summary>
-    public TaskCommand? For(TimeAccount time) => Repair.ForNamed(time) switch
+    public TaskCommand? For(TimeView time) => Repair.ForNamed(time) switch
     {
         Repair.MakeUp => MakeUp(time),
         Repair.Retry { Run: var run } when !ask.KeepsIds => Repeat(run),
@@ -22,25 +22,25 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
         _ => null,
     };
 
-    private TaskCommand Retry(RunAccount run) => new()
+    private TaskCommand Retry(RunView run) => new()
     {
         Retry = new()
         {
-            TaskId = account.Task.Id.Value,
+            TaskId = view.Task.Id.Value,
             RunSequence = run.Sequence,
             Attempt = run.Attempt,
             NowMs = nowMs,
             UnlessSettled = ask.UnlessSettled,
-            InBulk = ask is { Asker: RepairAsker.Bulk, AcceptsLate: false } && account.IsOneTime,
+            InBulk = ask is { Asker: RepairAsker.Bulk, AcceptsLate: false } && view.IsOneTime,
         },
     };
 
-    private TaskCommand MakeUp(TimeAccount time) =>
+    private TaskCommand MakeUp(TimeView time) =>
         ToCommand(new RunTask { ScheduledMs = time.ScheduledMs, HadOwnBody = time.HasOwnBody });
 
     private TaskCommand Repeat(FinishedRun run)
     {
-        var task = account.Task;
+        var task = view.Task;
         var command = new RunTask { Again = RunId.Format(task.Id, run.Sequence), HadOwnBody = run.HasOwnBody };
 
         // The applier must not repeat a run twice, but cannot check that if the history has dropped the run. So the
@@ -62,7 +62,7 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
     /// <summary>Adds the fields that make-ups and repetitions share.</summary>
     private TaskCommand ToCommand(RunTask command)
     {
-        command.TaskId = account.Task.Id.Value;
+        command.TaskId = view.Task.Id.Value;
         command.NowMs = Math.Max(nowMs, command.ScheduledMs);
         command.Waits = true;
         command.UnlessSettled = ask.UnlessSettled;

@@ -1,6 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
@@ -16,7 +16,7 @@ internal sealed record RepairVerdict(RepairOutcome Outcome)
     public long Runs { get; init; } = 1;
 
     /// <summary>For a dismissal: those of its times that the task lists one by one.</summary>
-    public IReadOnlyList<TimeAccount>? Times { get; init; }
+    public IReadOnlyList<TimeView>? Times { get; init; }
 
     /// <summary>What a person should know before the command is sent.</summary>
     public IReadOnlyList<Wording> Warnings { get; init; } = [];

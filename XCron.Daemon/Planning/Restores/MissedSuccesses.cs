@@ -1,8 +1,8 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -33,9 +33,9 @@ internal static class MissedSuccesses
     /// <param name="nowMs">The time of the restore.</param>
     public static TaskRecord Owe(TaskRecord follower, List<TaskRecord> steps, DueTimes? due, long backupMs, long nowMs)
     {
-        var followerAccount = TaskAccount.WithoutFailureLog(follower);
-        var predecessor = TaskAccount.WithoutFailureLog(steps[0]);
-        var knownUntilMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), followerAccount.ForgottenUntilMs);
+        var followerView = TaskRunsView.WithoutFailureLog(follower);
+        var predecessor = TaskRunsView.WithoutFailureLog(steps[0]);
+        var knownUntilMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), followerView.ForgottenUntilMs);
 
         // The predecessor's runs since then give debts, except runs by hand outside the schedule. The times are checked
         // against the schedule only if a step has had a run by hand.
@@ -51,12 +51,12 @@ internal static class MissedSuccesses
         if (due is not null && predecessor.ForgottenUntilMs > knownUntilMs)
         {
             var forgottenUntilMs = Math.Min(predecessor.ForgottenUntilMs, nowMs);
-            owed.Older = AddForgotten(times, followerAccount, steps, due, forgottenUntilMs);
+            owed.Older = AddForgotten(times, followerView, steps, due, forgottenUntilMs);
         }
 
         var missed = times
             .Where(timeMs => FollowerRules.Takes(follower, timeMs) && !follower.IsTaken(timeMs))
-            .Where(timeMs => followerAccount.At(timeMs).HasNoTrace)
+            .Where(timeMs => followerView.At(timeMs).HasNoTrace)
             .ToHashSet();
         if (missed.Count == 0)
             return follower;
@@ -68,7 +68,7 @@ internal static class MissedSuccesses
     /// <summary>
     /// Whether the follower gets the time of this run. A follower in order also gets dismissed times.
     /// </summary>
-    private static bool IsPassedOn(FinishedRun run, TaskAccount predecessor, TaskRecord follower)
+    private static bool IsPassedOn(FinishedRun run, TaskRunsView predecessor, TaskRecord follower)
     {
         if (run.Status == RunStatus.Ok)
             return true;
@@ -114,13 +114,13 @@ internal static class MissedSuccesses
     /// of the older times for which a ledger has no room, or null.
     /// </summary>
     private static SkippedTimes? AddForgotten(
-        List<long> times, TaskAccount followerAccount, List<TaskRecord> steps, DueTimes due, long untilMs)
+        List<long> times, TaskRunsView followerView, List<TaskRecord> steps, DueTimes due, long untilMs)
     {
         // The search begins after the last run that the predecessor has opened for the follower, and after every step
         // of the chain had begun.
-        var followedTimes = followerAccount.Runs.Where(static run => run.AfterRun.Length > 0)
+        var followedTimes = followerView.Runs.Where(static run => run.AfterRun.Length > 0)
             .Select(static run => run.ScheduledMs);
-        var startTimes = steps.Append(followerAccount.Task)
+        var startTimes = steps.Append(followerView.Task)
             .Select(static step => Math.Max(step.CreateTimeMs, step.Definition.Terms.StartAtMs - 1));
         var afterMs = followedTimes.Concat(startTimes).Max();
 
@@ -130,7 +130,7 @@ internal static class MissedSuccesses
 
         // Only the newest times are listed. Times that the follower cannot have missed must not take all that room. So
         // the search stops at the follower's end, and before the latest times that the chain still owes.
-        var follower = followerAccount.Task;
+        var follower = followerView.Task;
         var followerEndMs = follower.FollowerEndMs(follower.Definition.Terms);
         if (followerEndMs != 0)
             untilMs = Math.Min(untilMs, followerEndMs);
@@ -144,7 +144,7 @@ internal static class MissedSuccesses
 
         // A ledger lists only the newest MaxDebts times. keptMs is the oldest of those.
         var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
-        var predecessor = new RecordAccount(steps[0]);
+        var predecessor = new RecordRunsView(steps[0]);
         for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))
         {
             var isOwed = steps.Exists(step =>

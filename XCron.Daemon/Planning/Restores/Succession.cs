@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning.Restores;
@@ -27,11 +27,11 @@ internal sealed class Succession
     /// </summary>
     private const int MaxCompared = 10_000;
 
-    private readonly TaskAccount _replacedAccount;
+    private readonly TaskRunsView _replacedView;
     private readonly Func<TaskRecord, DueTimes?> _dueTimesOf;
     private readonly long _nowMs;
     private readonly ClusterVersion _version;
-    private readonly List<TimeAccount> _replacedTimes;
+    private readonly List<TimeView> _replacedTimes;
     private readonly SettledTimes _replacedSettled;
 
     /// <param name="replaced">The task in the cluster. It must have no attempt under way.</param>
@@ -62,15 +62,15 @@ internal sealed class Succession
         }
 
         replaced = UnresolvedRules.Carry(stored, replaced, first: steps[^1]);
-        _replacedAccount = new TaskAccount(DebtRules.Carry(replaced, _version), failureLog);
-        _replacedTimes = [.. _replacedAccount.Times.Select(_replacedAccount.At)];
+        _replacedView = new TaskRunsView(DebtRules.Carry(replaced, _version), failureLog);
+        _replacedTimes = [.. _replacedView.Times.Select(_replacedView.At)];
         _dueTimesOf = dueTimesOf;
         _nowMs = nowMs;
         _replacedSettled = SettledRules.Of(replaced, steps);
     }
 
     /// <summary>The times for which the replaced task remembers a run that has ended, oldest first.</summary>
-    public IEnumerable<TimeAccount> Ended => _replacedTimes.Where(static time => time.Latest is { IsOpen: false });
+    public IEnumerable<TimeView> Ended => _replacedTimes.Where(static time => time.Latest is { IsOpen: false });
 
     public long RunCount => Replaced.RunCount;
 
@@ -78,9 +78,9 @@ internal sealed class Succession
     /// Whether the replaced task may have made up times from before its create, and has forgotten which.
     /// </summary>
     public bool MayLackMakeUps =>
-        Replaced is { History.ByHand: > 0, Settled: null } && _replacedAccount.ForgottenUntilMs != 0;
+        Replaced is { History.ByHand: > 0, Settled: null } && _replacedView.ForgottenUntilMs != 0;
 
-    private TaskRecord Replaced => _replacedAccount.Task;
+    private TaskRecord Replaced => _replacedView.Task;
 
     /// <summary>
     /// Returns the restored task with the taken times, settled times, debts and runs of the replaced task.
@@ -93,7 +93,7 @@ internal sealed class Succession
     {
         // The due times of the restored task, including those that are taken.
         var due = _dueTimesOf(restored with { Taken = null });
-        var restoredAccount = TaskAccount.WithoutFailureLog(restored);
+        var restoredView = TaskRunsView.WithoutFailureLog(restored);
 
         // If the task runs once a day, the two tasks may do the work of the same day at different hours.
         List<long> otherHours = [];
@@ -111,10 +111,10 @@ internal sealed class Succession
         restored = TakeSettled(restored, otherHours);
 
         // The times of the replaced task that are passed on. A time that the restored task has settled stays so.
-        List<TimeAccount> times =
+        List<TimeView> times =
         [
             .. _replacedTimes.Where(time => !duplicateTimes.Contains(time.ScheduledMs)
-                && restoredAccount.At(time.ScheduledMs).Status is not (TimeStatus.Succeeded or TimeStatus.Dismissed)),
+                && restoredView.At(time.ScheduledMs).Status is not (TimeStatus.Succeeded or TimeStatus.Dismissed)),
         ];
         restored = TakeDebts(restored, times.FindAll(static time => !time.HasOwnBody), due);
         foreach (var body in Replaced.OwnBodies?.All ?? [])
@@ -138,7 +138,7 @@ internal sealed class Succession
     /// Whether the time has a run that has ended, or an open run that the schedule did not open. An open run of the
     /// schedule is left to the schedule of the restored task.
     /// </summary>
-    private static bool HasRun(TimeAccount time) => time.Latest is { Open: null or { IsFromSchedule: false } };
+    private static bool HasRun(TimeView time) => time.Latest is { Open: null or { IsFromSchedule: false } };
 
     private static bool HaveSameSchedule(TaskRecord one, TaskRecord other)
     {
@@ -163,7 +163,7 @@ internal sealed class Succession
     }
 
     /// <summary>The marks that a run of the replaced task has in the history of the restored task.</summary>
-    private static RunMarks MarksOf(TaskRecord restored, TimeAccount time, FinishedRun run)
+    private static RunMarks MarksOf(TaskRecord restored, TimeView time, FinishedRun run)
     {
         var marks = run.Marks & (RunMarks.OwnBody | RunMarks.OffSchedule);
         if (run.Status == RunStatus.Ok)
@@ -202,7 +202,7 @@ internal sealed class Succession
     /// Whether the replaced task has run the time, or has passed it as dismissed. The schedule of the restored task
     /// must not send such a time.
     /// </summary>
-    private bool IsUsedByReplaced(TimeAccount time) => HasRun(time)
+    private bool IsUsedByReplaced(TimeView time) => HasRun(time)
         || time.Debt is { Status: RunStatus.Failed or RunStatus.Cancelled }
         || (time.Status == TimeStatus.Dismissed && !Replaced.IsStillDue(time.ScheduledMs));
 
@@ -231,9 +231,9 @@ internal sealed class Succession
     /// </summary>
     private HashSet<long> FindDuplicateTimes(TaskRecord restored, DueTimes due, Zone zone)
     {
-        var restoredAccount =
-            TaskAccount.WithoutFailureLog(restored with { Settled = SettledRules.Of(restored, [restored]) });
-        var days = new BusinessDays(restoredAccount, zone);
+        var restoredView =
+            TaskRunsView.WithoutFailureLog(restored with { Settled = SettledRules.Of(restored, [restored]) });
+        var days = new BusinessDays(restoredView, zone);
         HashSet<long> duplicates = [];
         foreach (var time in _replacedTimes)
         {
@@ -250,7 +250,7 @@ internal sealed class Succession
 
             // If the replaced task has tried the day, its time stays, unless the restored task has settled the day.
             if (!IsUsedByReplaced(time)
-                || restoredAccount.At(restoredMs).Status is TimeStatus.Succeeded or TimeStatus.Dismissed)
+                || restoredView.At(restoredMs).Status is TimeStatus.Succeeded or TimeStatus.Dismissed)
                 duplicates.Add(time.ScheduledMs);
         }
 
@@ -321,7 +321,7 @@ internal sealed class Succession
     private IEnumerable<(long FirstMs, long LastMs)> FindForgottenByReplaced(TaskRecord restored, DueTimes due)
     {
         var firstUnusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
-        var lastMs = Math.Min(_replacedAccount.ForgottenUntilMs, firstUnusedMs == 0 ? _nowMs : firstUnusedMs - 1);
+        var lastMs = Math.Min(_replacedView.ForgottenUntilMs, firstUnusedMs == 0 ? _nowMs : firstUnusedMs - 1);
         var firstMs = Math.Max(Replaced.CreateTimeMs + 1, Replaced.Definition.Terms.StartAtMs);
         if (!HaveSameSchedule(restored, Replaced) && _dueTimesOf(Replaced) is { } other)
         {
@@ -340,7 +340,7 @@ internal sealed class Succession
     }
 
     /// <summary>Changes the ledger of the restored task by what the replaced task knows about each time.</summary>
-    private TaskRecord TakeDebts(TaskRecord restored, List<TimeAccount> times, DueTimes? due)
+    private TaskRecord TakeDebts(TaskRecord restored, List<TimeView> times, DueTimes? due)
     {
         if (restored.Ledger is not { } backupLedger)
             return restored;
@@ -392,7 +392,7 @@ internal sealed class Succession
             && debt.State != DebtState.Dismissed
             && DebtRules.IsUnused(restored, debt);
 
-        bool IsOwedByEitherTask(TimeAccount time)
+        bool IsOwedByEitherTask(TimeView time)
         {
             if (time.Debt is not null)
                 return true;
@@ -404,7 +404,7 @@ internal sealed class Succession
     /// The replaced task has the newer facts. A time that it has settled is no longer unresolved, and its own
     /// unresolved times are passed on.
     /// </summary>
-    private static TaskRecord TakeUnresolved(TaskRecord restored, List<TimeAccount> times)
+    private static TaskRecord TakeUnresolved(TaskRecord restored, List<TimeView> times)
     {
         var left = restored.Unresolved?.Without(own => times.Exists(time => time.ScheduledMs == own.ScheduledMs
             && (time.Status == TimeStatus.Succeeded || time.Unresolved is not null)));
@@ -418,7 +418,7 @@ internal sealed class Succession
     /// <summary>
     /// Adds the counts of the replaced task to the restored task, and one run for each of these times that has a run.
     /// </summary>
-    private TaskRecord TakeRuns(TaskRecord restored, List<TimeAccount> times)
+    private TaskRecord TakeRuns(TaskRecord restored, List<TimeView> times)
     {
         var before = restored;
         restored = restored with
@@ -430,7 +430,7 @@ internal sealed class Succession
                 ? RunHistory.AddByHand(restored.History, (int)byHand)
                 : restored.History,
         };
-        var rows = new RecordAccount(restored).Rows.ToLookup(static row => row.Sequence);
+        var rows = new RecordRunsView(restored).Rows.ToLookup(static row => row.Sequence);
         foreach (var time in times.Where(HasRun).OrderBy(static time => time.Result?.EndMs))
         {
             // An open run of the backup would send the time again, so it is dropped. It stays if a worker has it and
@@ -442,7 +442,7 @@ internal sealed class Succession
                 restored = restored with { Runs = restored.Runs.Without(open.Sequence) };
 
             // A success counts even if a later run exists. If the backup has the same run, its row is replaced.
-            var success = _replacedAccount.RunsAt(time.ScheduledMs)
+            var success = _replacedView.RunsAt(time.ScheduledMs)
                 .Find(run => time.Status == TimeStatus.Succeeded && run.Ended?.Status == RunStatus.Ok);
             var run = success ?? time.Latest!;
             foreach (var row in rows[run.Sequence])
@@ -468,7 +468,7 @@ internal sealed class Succession
 
         // The restored task now lacks the runs that it had forgotten before (ForgottenMs), those that the added rows
         // have pushed out of its history (JustForgottenMs), and those that the replaced task had forgotten.
-        var forgottenMs = Math.Max(restored.JustForgottenMs, Math.Min(_replacedAccount.ForgottenUntilMs, _nowMs));
+        var forgottenMs = Math.Max(restored.JustForgottenMs, Math.Min(_replacedView.ForgottenUntilMs, _nowMs));
         restored = restored with { ForgottenMs = Math.Max(restored.ForgottenMs, forgottenMs) };
 
         // A finished task that has got an open run must become active again to send it.

@@ -1,7 +1,7 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 using Kind = XCron.Proto.Tasks.TaskCommand.KindOneofCase;
@@ -141,7 +141,7 @@ internal static class BatchHandler
         if (terms.MaxRuns != 0 && runs >= terms.MaxRuns)
             return null;
 
-        var usedMs = new RecordAccount(task).LastDueMs;
+        var usedMs = new RecordRunsView(task).LastDueMs;
         if (usedMs == update.UsedMs)
             return update;
 

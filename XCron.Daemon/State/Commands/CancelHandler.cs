@@ -1,7 +1,7 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -22,7 +22,7 @@ internal static class CancelHandler
         var answer = new ChangeResult(record.Id, command.RunSequence);
         if (record.Runs.Find(command.RunSequence) is not { } run)
         {
-            var endedRun = new RecordAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence);
+            var endedRun = new RecordRunsView(record).Rows.Find(ended => ended.Sequence == command.RunSequence);
             return endedRun?.Status switch
             {
                 null => new ApplyResult(ResultCode.UnknownRun),

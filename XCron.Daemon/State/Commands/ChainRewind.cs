@@ -1,8 +1,8 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.State.Commands;
 
@@ -44,7 +44,7 @@ internal static class ChainRewind
 
     private static TaskRecord Forget(TaskRecord task, long nowMs)
     {
-        var early = new RecordAccount(task).Rows.FindAll(row => row.ScheduledMs > nowMs);
+        var early = new RecordRunsView(task).Rows.FindAll(row => row.ScheduledMs > nowMs);
         var earlyRunCount = early.Count(static row => row.Status != RunStatus.Skipped);
         return task with
         {

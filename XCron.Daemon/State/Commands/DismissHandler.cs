@@ -1,9 +1,9 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -76,7 +76,7 @@ internal static class DismissHandler
                 ChangeAction.Dismiss, record, new() { ScheduledMs = command.ScheduledMs, UntilMs = command.UntilMs });
         }
 
-        var outstanding = new RecordAccount(after).OutstandingCount;
+        var outstanding = new RecordRunsView(after).OutstandingCount;
         var result = new DismissResult { Dismissed = dismissed, Outstanding = outstanding };
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
     }
@@ -112,7 +112,7 @@ internal static class DismissHandler
         var isBetween = oldest.ScheduledMs < timeMs && timeMs < newest.ScheduledMs;
         if (!isBetween)
             return timeMs;
-        var isUnsettledWithoutRun = tables.AccountOf(task).At(timeMs) is { Latest: null, IsUnsettled: true };
+        var isUnsettledWithoutRun = tables.ViewOf(task).At(timeMs) is { Latest: null, IsUnsettled: true };
         return isUnsettledWithoutRun ? oldest.ScheduledMs : timeMs;
     }
 
@@ -175,10 +175,10 @@ internal static class DismissHandler
             }
         }
 
-        var account = tables.AccountOf(before);
-        var times = account.Times
+        var view = tables.ViewOf(before);
+        var times = view.Times
             .Where(timeMs => firstMs <= timeMs && timeMs <= lastMs)
-            .Select(account.At)
+            .Select(view.At)
             .Where(time => CanBeMarked(before, time, firstMs, lastMs))
             .DistinctBy(static time => time.ScheduledMs)
             .ToList();
@@ -190,9 +190,9 @@ internal static class DismissHandler
         if (times.Count == 0)
             return (after, 0);
 
-        var timesWithoutDebt = times.Count(time => CountsWithoutDebt(account, time));
+        var timesWithoutDebt = times.Count(time => CountsWithoutDebt(view, time));
         lastMs = times[^1].ScheduledMs;
-        if (account.IsOneTime)
+        if (view.IsOneTime)
         {
             // All runs of a one-time task do the same work, so all of them are dismissed.
             firstMs = 0;
@@ -203,7 +203,7 @@ internal static class DismissHandler
         return (MarkRange(tables, after, firstMs, lastMs, spared), timesWithoutDebt);
     }
 
-    private static bool CanBeMarked(TaskRecord task, TimeAccount time, long firstMs, long lastMs)
+    private static bool CanBeMarked(TaskRecord task, TimeView time, long firstMs, long lastMs)
     {
         if (time.Status == TimeStatus.Succeeded)
             return false;
@@ -216,24 +216,24 @@ internal static class DismissHandler
     }
 
     /// <summary>Whether the time is newly dismissed, and is not already counted among the ended debts.</summary>
-    private static bool CountsWithoutDebt(TaskAccount account, TimeAccount time)
+    private static bool CountsWithoutDebt(TaskRunsView view, TimeView time)
     {
         if (time.Debt is not null || time.Status == TimeStatus.Dismissed)
             return false;
         var hasSomethingToDismiss = time.Latest is not null || time.IsUnsettled;
-        return hasSomethingToDismiss && time.ScheduledMs > account.OlderDebts.UntilMs;
+        return hasSomethingToDismiss && time.ScheduledMs > view.OlderDebts.UntilMs;
     }
 
     /// <summary>
     /// With only_latest, the dismissal of one time also covers other times. It does not cover a run with its own body,
     /// because that run is separate work.
     /// </summary>
-    private static bool IsSpared(TimeAccount time, DismissRun command) =>
+    private static bool IsSpared(TimeView time, DismissRun command) =>
         time.HasOwnBody && command.UntilMs == 0 && time.ScheduledMs != command.ScheduledMs;
 
     /// <summary>Marks all times from the first to the last as dismissed, except for the spared times.</summary>
     private static TaskRecord MarkRange(
-        StateTables tables, TaskRecord task, long firstMs, long lastMs, IEnumerable<TimeAccount> spared)
+        StateTables tables, TaskRecord task, long firstMs, long lastMs, IEnumerable<TimeView> spared)
     {
         foreach (var time in spared)
         {
@@ -274,10 +274,10 @@ internal static class DismissHandler
         // If the followers start now, they get their debt with the run, and so have their whole done_within.
         var startedMs = doAllFollowersOwe && command.RunsFollowers
             && !Backfills.HasYetToDo(after, command.ScheduledMs, tables)
-            && tables.AccountOf(after).At(command.ScheduledMs).Status == TimeStatus.Dismissed
+            && tables.ViewOf(after).At(command.ScheduledMs).Status == TimeStatus.Dismissed
                 ? command.ScheduledMs
                 : 0;
-        foreach (var timeMs in new RecordAccount(before).Debts.Select(static debt => debt.ScheduledMs))
+        foreach (var timeMs in new RecordRunsView(before).Debts.Select(static debt => debt.ScheduledMs))
         {
             var hasEnded = before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs);
             if (!hasEnded || timeMs == startedMs)
@@ -296,7 +296,7 @@ internal static class DismissHandler
     /// </summary>
     private static void ContinueChain(StateTables tables, TaskRecord task, DismissRun command)
     {
-        var time = command.RunsFollowers ? tables.AccountOf(task).At(command.ScheduledMs) : null;
+        var time = command.RunsFollowers ? tables.ViewOf(task).At(command.ScheduledMs) : null;
         var doneByHand = time is { Status: TimeStatus.Dismissed } ? time : null;
         if (task.Backfill is not null)
             tables.Backfills.Dismissed(task.Id, doneByHand?.ScheduledMs ?? 0, command.NowMs);

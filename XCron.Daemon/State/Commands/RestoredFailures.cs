@@ -1,9 +1,9 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Commands;
@@ -32,17 +32,17 @@ internal static class RestoredFailures
     public static void MoveToSuccessor(StateTables tables, TaskRecord successor, TaskId replaced)
     {
         var log = tables.Failures;
-        var account = TaskAccount.WithoutFailureLog(successor, tables.Version);
+        var view = TaskRunsView.WithoutFailureLog(successor, tables.Version);
 
         // Oldest run first. WithdrawEndedRun takes a run off the log of failures and the other lists of ended runs.
-        var endedRuns = account.Runs.Select(static run => run.Ended).OfType<FinishedRun>();
+        var endedRuns = view.Runs.Select(static run => run.Ended).OfType<FinishedRun>();
         foreach (var run in endedRuns.Reverse())
         {
             var listedForSuccessor = log.Find(successor.Id, run.Sequence);
             if (log.Find(replaced, run.Sequence) is { } listedForReplaced)
             {
                 tables.WithdrawEndedRun(replaced, listedForReplaced);
-                if (listedForSuccessor is null && account.At(run.ScheduledMs).IsUnsettled)
+                if (listedForSuccessor is null && view.At(run.ScheduledMs).IsUnsettled)
                     log.RunEnded(successor, run, tables.Version);
             }
 
@@ -63,7 +63,7 @@ internal static class RestoredFailures
             return task;
 
         var log = tables.Failures;
-        var unsettled = TaskAccount.WithoutFailureLog(task, tables.Version).Unsettled;
+        var unsettled = TaskRunsView.WithoutFailureLog(task, tables.Version).Unsettled;
         foreach (var time in unsettled.Where(static time => time.HasFailed))
         {
             var timeMs = time.ScheduledMs;
@@ -88,11 +88,11 @@ internal static class RestoredFailures
     /// </summary>
     public static void PassToFollowers(StateTables tables, TaskRecord backedUp, TaskRecord settled)
     {
-        var account = TaskAccount.WithoutFailureLog(settled, tables.Version);
-        var unsettled = TaskAccount.WithoutFailureLog(backedUp, tables.Version).Unsettled;
+        var view = TaskRunsView.WithoutFailureLog(settled, tables.Version);
+        var unsettled = TaskRunsView.WithoutFailureLog(backedUp, tables.Version).Unsettled;
         foreach (var timeMs in unsettled.Select(static time => time.ScheduledMs))
         {
-            var time = account.At(timeMs);
+            var time = view.At(timeMs);
             var nowMs = Math.Max(timeMs, tables.Changes.TimeMs);
 
             // A time with its own body belongs to a manual run, and not to the schedule.
@@ -180,7 +180,7 @@ internal static class RestoredFailures
         if (task.Ledger is { } ledger)
             task = task with { Ledger = DebtRules.Dismiss(ledger, timeMs, Math.Max(timeMs, ledger.ChangedMs)) };
         if (tables.Version.Has(Rule.RestoresEndRuns))
-            task = SettledRules.Dismiss(TaskAccount.WithoutFailureLog(task), timeMs, timeMs);
+            task = SettledRules.Dismiss(TaskRunsView.WithoutFailureLog(task), timeMs, timeMs);
 
         // All runs of a one-time task do the same work, so all of them are dismissed.
         var dismissesAll = task.Definition.Type == TaskType.OneShot && tables.Version.Has(Rule.DismissalsEndFailures);

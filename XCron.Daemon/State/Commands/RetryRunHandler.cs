@@ -18,7 +18,7 @@ internal static class RetryRunHandler
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        switch (tables.ManualRuns.Of(tables.AccountOf(record), command))
+        switch (tables.ManualRuns.Of(tables.ViewOf(record), command))
         {
             case ManualRunVerdict.Refused refused:
                 return new ApplyResult(refused.Code);

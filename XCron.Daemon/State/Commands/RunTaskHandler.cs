@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -25,21 +25,21 @@ internal static class RunTaskHandler
         if (tables.Find(command.TaskId, command.Name) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        var account = tables.AccountOf(record);
-        return tables.ManualRuns.Of(account, command) switch
+        var view = tables.ViewOf(record);
+        return tables.ManualRuns.Of(view, command) switch
         {
             ManualRunVerdict.Refused refused => new ApplyResult(refused.Code),
             ManualRunVerdict.Known { Run: var run } =>
                 Ok(new ChangeResult(record.Id, run.Sequence) { Running = run.IsOpen, Existing = true }),
-            ManualRunVerdict.Open open => Ok(Open(tables, account, open, command)),
+            ManualRunVerdict.Open open => Ok(Open(tables, view, open, command)),
             var verdict => throw new UnreachableException($"No verdict on a new run: {verdict}."),
         };
     }
 
     private static ChangeResult Open(
-        StateTables tables, TaskAccount account, ManualRunVerdict.Open open, RunTask command)
+        StateTables tables, TaskRunsView view, ManualRunVerdict.Open open, RunTask command)
     {
-        var record = account.Task;
+        var record = view.Task;
         var nowMs = command.NowMs;
         var (scheduledMs, afterRun, body, owner) = open;
 
@@ -49,11 +49,11 @@ internal static class RunTaskHandler
         var sequence = command.Again.Length > 0 || !body.IsEmpty
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
             : RunSequences.OfRunByHand(record, scheduledMs, nowMs, tables.Version);
-        var marks = body.IsEmpty ? MarksOfKind(account, command, scheduledMs, tables.Version) : RunMarks.OwnBody;
-        marks |= InheritedMarks(account, command, scheduledMs, sequence, tables.Version);
+        var marks = body.IsEmpty ? MarksOfKind(view, command, scheduledMs, tables.Version) : RunMarks.OwnBody;
+        marks |= InheritedMarks(view, command, scheduledMs, sequence, tables.Version);
 
         // A person who runs a one-time task again takes its dismissal back.
-        if (account.IsOneTime && tables.Version.Has(Rule.DismissalsFailNothing))
+        if (view.IsOneTime && tables.Version.Has(Rule.DismissalsFailNothing))
             marks &= ~RunMarks.Dismissed;
 
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, tables.Version) with
@@ -67,7 +67,7 @@ internal static class RunTaskHandler
             // Monday's run may have failed so long ago that the history has dropped it. A run for Monday then has the
             // same id, so it is that run again. It inherits what the service may have done, and leaves the log of
             // failures.
-            run = WorkRules.Begin(account, run);
+            run = WorkRules.Begin(view, run);
             if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence)
                 && tables.Failures.Find(record.Id, sequence) is { } failed)
                 tables.WithdrawEndedRun(record.Id, failed);
@@ -94,23 +94,23 @@ internal static class RunTaskHandler
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 
     /// <summary>Marks a run that repeats a one-time task's success, or whose time the schedule does not have.</summary>
-    private static RunMarks MarksOfKind(TaskAccount account, RunTask command, long timeMs, ClusterVersion version)
+    private static RunMarks MarksOfKind(TaskRunsView view, RunTask command, long timeMs, ClusterVersion version)
     {
         if (!version.Has(Rule.SettledTimes))
             return RunMarks.None;
 
         // All runs of a one-time task do the same work.
-        if (account.IsOneTime)
-            return account.At(timeMs).Status == TimeStatus.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None;
+        if (view.IsOneTime)
+            return view.At(timeMs).Status == TimeStatus.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None;
 
         // A repetition is off the schedule if the run before it was.
         if (command.Again.Length > 0)
-            return LatestMarksOf(account.At(timeMs)) & RunMarks.OffSchedule;
+            return LatestMarksOf(view.At(timeMs)) & RunMarks.OffSchedule;
 
         // Extra means that the proposer has not found the time in the schedule. A ScheduledMs of 0 asks for a run now.
         // Only a task that stores its settled times needs the mark.
         var isOffSchedule = command.Extra || command.ScheduledMs == 0;
-        return isOffSchedule && SettledRules.AreKeptBy(account.Task) ? RunMarks.OffSchedule : RunMarks.None;
+        return isOffSchedule && SettledRules.AreKeptBy(view.Task) ? RunMarks.OffSchedule : RunMarks.None;
     }
 
     /// <summary>
@@ -121,18 +121,18 @@ internal static class RunTaskHandler
     /// </para>
     /// </summary>
     private static RunMarks InheritedMarks(
-        TaskAccount account, RunTask command, long timeMs, long sequence, ClusterVersion version)
+        TaskRunsView view, RunTask command, long timeMs, long sequence, ClusterVersion version)
     {
         var isRunForNow = command is { ScheduledMs: 0, Again: "" };
         if (isRunForNow || !version.Has(Rule.StoredDismissals))
             return RunMarks.None;
 
         // For a one-time task, At returns the time of its latest run, which can be another one.
-        var time = account.At(timeMs);
+        var time = view.At(timeMs);
         if (time.ScheduledMs != timeMs)
             return RunMarks.None;
         var hasPast = time.Result is not null || time.Debt is not null || time.Unresolved is not null
-            || account.Task.Settled?.IsDismissed(timeMs) == true;
+            || view.Task.Settled?.IsDismissed(timeMs) == true;
         if (!hasPast)
             return RunMarks.None;
         if (time.Status == TimeStatus.Dismissed)
@@ -149,5 +149,5 @@ internal static class RunTaskHandler
             : LatestMarksOf(time) & RunMarks.RepeatsSuccess;
     }
 
-    private static RunMarks LatestMarksOf(TimeAccount time) => time.Latest?.Marks ?? RunMarks.None;
+    private static RunMarks LatestMarksOf(TimeView time) => time.Latest?.Marks ?? RunMarks.None;
 }

@@ -1,9 +1,9 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -244,7 +244,7 @@ internal static class UpdateTaskHandler
     private static bool HidesForgetting(TaskRecord record, EncodedDefinition definition, ClusterVersion version) =>
         version.Has(Rule.NotedForgetting)
         && definition.KeptRuns > record.Definition.KeptRuns
-        && new RecordAccount(record).ForgottenUntilMs != 0;
+        && new RecordRunsView(record).ForgottenUntilMs != 0;
 
     /// <summary>Moves the task to its new schedule, and records the times of the old schedule that it skips.</summary>
     private static TaskRecord ReplaceDue(TaskRecord task, UpdateTask command)

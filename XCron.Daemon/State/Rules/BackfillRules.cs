@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -23,7 +23,7 @@ internal static class BackfillRules
         RepeatsRuns(backfill) ? backfill.FirstSequence + backfill.Done : CurrentTimeMs(backfill);
 
     /// <summary>The run of a step for the backfill's current time, or null if the step has no such run yet.</summary>
-    public static RunAccount? FindRun(TaskAccount step, Backfill backfill)
+    public static RunView? FindRun(TaskRunsView step, Backfill backfill)
     {
         if (RepeatsRuns(backfill))
             return step.FindRun(SequenceOf(backfill));
@@ -36,7 +36,7 @@ internal static class BackfillRules
     }
 
     /// <summary>Gives a step its run for the current time. It waits for its turn like a manual run.</summary>
-    public static TaskRecord Open(TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
+    public static TaskRecord Open(TaskRunsView step, long sequence, long timeMs, long nowMs, ClusterVersion version)
     {
         var task = step.Task;
         var delayMs = Math.Max(0, nowMs - timeMs);
@@ -61,7 +61,7 @@ internal static class BackfillRules
     /// begins, it raises the RunSequence of each step to the last number that it will use. So the follower took part if
     /// its RunSequence has reached this number.
     /// </summary>
-    public static bool MustRepeat(TaskAccount follower, long sequence, long timeMs) =>
+    public static bool MustRepeat(TaskRunsView follower, long sequence, long timeMs) =>
         follower.Task.RunSequence >= sequence && follower.At(timeMs).Status != TimeStatus.Dismissed;
 
     /// <summary>
@@ -70,7 +70,7 @@ internal static class BackfillRules
     /// so that a retry has the right id even after the history has forgotten that run.
     /// </summary>
     public static TaskRecord OweAfterCancel(
-        TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
+        TaskRunsView step, long sequence, long timeMs, long nowMs, ClusterVersion version)
     {
         var task = step.Task;
         if (step.FindRun(sequence) is not { } run)

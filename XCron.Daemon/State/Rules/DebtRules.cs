@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -71,11 +71,11 @@ internal static class DebtRules
         debts.AddRange(ledger.Debts.AsSpan());
         if (owed.Older is { } older && older.FirstMs > Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs))
             ledger = OlderDebts.Add(ledger, debts, older);
-        var account = new RecordAccount(task);
+        var view = new RecordRunsView(task);
         foreach (var timeMs in TimesOf(owed))
         {
             if (timeMs > ledger.OlderUntilMs)
-                Add(account, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
+                Add(view, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
         }
 
         if (owed.HasLater)
@@ -102,7 +102,7 @@ internal static class DebtRules
             return OlderDebts.Count(ledger, debt.ScheduledMs);
 
         List<Debt> debts = [.. ledger.Debts];
-        Add(new RecordAccount(follower), debts, debt);
+        Add(new RecordRunsView(follower), debts, debt);
         return Limit(ledger, debts);
     }
 
@@ -119,7 +119,7 @@ internal static class DebtRules
         var debt = new Debt(timeMs, nowMs + ledger.Terms.WithinMs);
         if (task.Runs.FindAt(timeMs) is null)
         {
-            var latest = new RecordAccount(task).Runs.Find(run => run.ScheduledMs == timeMs);
+            var latest = new RecordRunsView(task).Runs.Find(run => run.ScheduledMs == timeMs);
             if (latest?.Ended is { Status: not RunStatus.Ok } unsuccessful)
                 debt = NoteEnd(debt, unsuccessful);
         }
@@ -167,11 +167,11 @@ internal static class DebtRules
     {
         if (task is not { IsFollower: false, Ledger: { Terms.OnlyLatest: false } ledger })
             return task;
-        var account = new TaskAccount(task, failures);
-        var firstUnsettledMs = account.FirstUnsettledMs;
-        var lastDismissedSkip = account.Times
+        var view = new TaskRunsView(task, failures);
+        var firstUnsettledMs = view.FirstUnsettledMs;
+        var lastDismissedSkip = view.Times
             .Where(timeMs => timeMs > ledger.FreeUntilMs || !version.Has(Rule.WatchSettlesNothing))
-            .Select(account.At)
+            .Select(view.At)
             .TakeWhile(time => time.IsSettled && time.ScheduledMs < firstUnsettledMs)
             .LastOrDefault(static time => time is { Status: TimeStatus.Dismissed, Skip: not null });
         if (lastDismissedSkip is null || lastDismissedSkip.ScheduledMs <= ledger.FreeUntilMs)
@@ -361,9 +361,9 @@ internal static class DebtRules
     }
 
     /// <summary>Inserts a debt into the sorted list, unless its time is already listed or settled.</summary>
-    private static void Add(RecordAccount account, List<Debt> debts, Debt debt)
+    private static void Add(RecordRunsView view, List<Debt> debts, Debt debt)
     {
-        var task = account.Task;
+        var task = view.Task;
         var index = debts.Count;
         while (index > 0 && debts[index - 1].ScheduledMs >= debt.ScheduledMs)
             index--;
@@ -371,7 +371,7 @@ internal static class DebtRules
         if (debt.ScheduledMs <= task.Ledger!.SettledUntilMs || isListed)
             return;
 
-        if (WithEarlierRuns(account, debt) is { } owed)
+        if (WithEarlierRuns(view, debt) is { } owed)
             debts.Insert(index, owed);
     }
 
@@ -379,16 +379,16 @@ internal static class DebtRules
     /// Notes in a new debt the runs that its time has already had. Returns null if they have settled the time. For
     /// example, Monday was a day off and a person ran it by hand. A new calendar then names Monday.
     /// </summary>
-    private static Debt? WithEarlierRuns(RecordAccount account, Debt debt)
+    private static Debt? WithEarlierRuns(RecordRunsView view, Debt debt)
     {
         // A periodic task numbers its runs by time, so a time above the highest number has had no run.
-        var task = account.Task;
+        var task = view.Task;
         if (debt.ScheduledMs > task.RunSequence)
             return debt;
         if (task.Settled?.IsDone(debt.ScheduledMs) == true)
             return null;
 
-        var newestFirst = account.Rows;
+        var newestFirst = view.Rows;
         for (var index = newestFirst.Count - 1; index >= 0; index--)
         {
             var run = newestFirst[index];

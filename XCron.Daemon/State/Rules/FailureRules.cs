@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -40,7 +40,7 @@ internal static class FailureRules
     public static TaskRecord ReplaceDismissed(TaskRecord task)
     {
         // A failed run whose retry was cancelled counts as failed.
-        var oldestFirst = new RecordAccount(task).Rows.AsEnumerable().Reverse()
+        var oldestFirst = new RecordRunsView(task).Rows.AsEnumerable().Reverse()
             .Select(static run => run.IsFailure ? run with { Status = RunStatus.Failed } : run);
         return task with { KeptFailure = FindFailureToKeep(task, openBefore: null, oldestFirst) };
     }

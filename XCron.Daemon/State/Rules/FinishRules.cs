@@ -1,7 +1,7 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
@@ -191,7 +191,7 @@ internal static class FinishRules
         if (!run.IsByHand)
         {
             // If runs can overlap, later ones may have started in parallel.
-            var lastMs = new RecordAccount(record).LastDueMs;
+            var lastMs = new RecordRunsView(record).LastDueMs;
             after = RunEnding.MakeUp(after, lastMs, attempt.NextDueMs, attempt.NextDelayMs);
         }
 

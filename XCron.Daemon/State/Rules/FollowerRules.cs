@@ -1,7 +1,7 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -55,7 +55,7 @@ internal static class FollowerRules
     /// <param name="deadlineMs">The deadline of the debt that the success has paid.</param>
     public static TaskRecord? Owe(TaskRecord follower, TaskRecord? followed, FinishedRun run, long deadlineMs)
     {
-        if (followed is null && !new RecordAccount(follower).Remembers(run.ScheduledMs))
+        if (followed is null && !new RecordRunsView(follower).Remembers(run.ScheduledMs))
             return null;
 
         var latest = followed ?? follower;
@@ -96,9 +96,9 @@ internal static class FollowerRules
 
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
-        var account = TaskAccount.WithoutFailureLog(follower);
-        var hasHadTime = HasHad(account, ended.ScheduledMs);
-        var kind = KindOfRun(account, after, ended, hasHadTime);
+        var view = TaskRunsView.WithoutFailureLog(follower);
+        var hasHadTime = HasHad(view, ended.ScheduledMs);
+        var kind = KindOfRun(view, after, ended, hasHadTime);
         if (kind == RunKind.None)
             return null;
         if (follower.Skips(ended.ScheduledMs))
@@ -107,9 +107,9 @@ internal static class FollowerRules
         if (follower.IsFinished)
             follower = follower with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 };
         var nowMs = Math.Max(ended.EndMs, ended.ScheduledMs);
-        var run = NewRun(account, kind, ended, nowMs, version);
+        var run = NewRun(view, kind, ended, nowMs, version);
         if (version.Has(Rule.SettledTimes))
-            run = run with { Marks = MarksOf(account, kind, ended, hasHadTime) };
+            run = run with { Marks = MarksOf(view, kind, ended, hasHadTime) };
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
         if (kind == RunKind.RepetitionOfBackfill)
             opened = DebtRules.OweAgain(opened, ended.ScheduledMs, nowMs);
@@ -126,7 +126,7 @@ internal static class FollowerRules
     /// For example, Monday's run of the predecessor ends a second time, after a retry. A follower of successes that has
     /// had Monday does not run again. A follower that also follows failures runs again, under a new number.
     /// </summary>
-    private static RunKind KindOfRun(TaskAccount follower, AfterSchedule after, FinishedRun ended, bool hasHadTime)
+    private static RunKind KindOfRun(TaskRunsView follower, AfterSchedule after, FinishedRun ended, bool hasHadTime)
     {
         if (after.When == AfterWhen.Succeeds)
         {
@@ -150,20 +150,20 @@ internal static class FollowerRules
     /// <summary>
     /// Whether the follower, or a task that it has replaced in a restore, is known to have run a time.
     /// </summary>
-    private static bool HasHad(TaskAccount follower, long timeMs) =>
+    private static bool HasHad(TaskRunsView follower, long timeMs) =>
         follower.Remembers(timeMs) || follower.Task.IsTaken(timeMs) || follower.Task.Settled?.IsDone(timeMs) == true;
 
     /// <summary>
     /// Whether the predecessor has repeated a time for a backfill, and the follower has yet to do so.
     /// </summary>
-    private static bool ContinuesBackfill(TaskAccount follower, FinishedRun ended) =>
+    private static bool ContinuesBackfill(TaskRunsView follower, FinishedRun ended) =>
         ended.Marks.HasFlag(RunMarks.RepeatsSteps)
         && BackfillRules.MustRepeat(follower, ended.Sequence, ended.ScheduledMs)
         && follower.FindRun(ended.Sequence) is null
         && follower.Task.Runs.FindAt(ended.ScheduledMs) is null;
 
     private static OpenRun NewRun(
-        TaskAccount follower, RunKind kind, FinishedRun ended, long nowMs, ClusterVersion version)
+        TaskRunsView follower, RunKind kind, FinishedRun ended, long nowMs, ClusterVersion version)
     {
         var timeMs = ended.ScheduledMs;
         var sequence = kind switch
@@ -179,7 +179,7 @@ internal static class FollowerRules
         return WorkRules.Begin(follower, run) with { AfterRun = afterRun };
     }
 
-    private static RunMarks MarksOf(TaskAccount follower, RunKind kind, FinishedRun ended, bool hasHadTime)
+    private static RunMarks MarksOf(TaskRunsView follower, RunKind kind, FinishedRun ended, bool hasHadTime)
     {
         var marks = ended.Marks & RunMarks.OffSchedule;
         if (kind == RunKind.RepetitionOfBackfill)

@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -97,7 +97,7 @@ internal static class OrderRules
         if (!version.Has(Rule.SpareRoom) || !task.Ordering.WaitsForEarlierTimes)
             return false;
 
-        var isOldestDebt = task.Ledger?.Owes(timeMs) == true && new RecordAccount(task).FirstUnsettledMs == timeMs;
+        var isOldestDebt = task.Ledger?.Owes(timeMs) == true && new RecordRunsView(task).FirstUnsettledMs == timeMs;
         if (!isOldestDebt)
             return false;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.State.Rules;
 
@@ -94,7 +94,7 @@ internal static class ReopenRules
     /// </summary>
     private static TaskRecord CountRemembered(TaskRecord task)
     {
-        var remembered = new RecordAccount(task).Rows.Append(task.KeptFailure).OfType<FinishedRun>()
+        var remembered = new RecordRunsView(task).Rows.Append(task.KeptFailure).OfType<FinishedRun>()
             .Where(run => run.Status != RunStatus.Skipped && task.Runs.Find(run.Sequence) is null)
             .DistinctBy(static run => run.Sequence).ToList();
         return task with

@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -41,7 +41,7 @@ internal static class ReportRules
         if (record.History is null)
             return null;
 
-        return new RecordAccount(record).Rows
+        return new RecordRunsView(record).Rows
             .Append(record.KeptFailure)
             .Concat(record.OwnBodies?.Failures ?? [])
             .Append(record.Backfill?.StoppedRun)

@@ -1,7 +1,7 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -340,5 +340,5 @@ internal static class RunEnding
     /// run for a later due time.
     /// </summary>
     private static bool HasLaterRunEnded(TaskRecord record, OpenRun run) =>
-        run.IsFromSchedule && new RecordAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
+        run.IsFromSchedule && new RecordRunsView(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

@@ -1,5 +1,5 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -28,7 +28,7 @@ internal static class RunSequences
             var hasHadManualRun = next > FirstRepetition;
             if (!hasHadManualRun)
                 return next;
-            return NextIgnoringManualRuns(new RecordAccount(record)) ?? next;
+            return NextIgnoringManualRuns(new RecordRunsView(record)) ?? next;
         }
 
         if (version.Has(Rule.IdsOfTimes))
@@ -61,13 +61,13 @@ internal static class RunSequences
     /// before those runs gives its due time the same number, so the receiver recognises the run. Null if a forgotten
     /// run may have had that number.
     /// </summary>
-    private static long? NextIgnoringManualRuns(RecordAccount account)
+    private static long? NextIgnoringManualRuns(RecordRunsView view)
     {
-        if (account.ForgottenUntilMs != 0)
+        if (view.ForgottenUntilMs != 0)
             return null;
 
-        var counted = account.Runs.Select(static run => run.Sequence)
-            .Concat(account.Rows.Select(static row => row.Sequence))
+        var counted = view.Runs.Select(static run => run.Sequence)
+            .Concat(view.Rows.Select(static row => row.Sequence))
             .Where(static number => number < FirstRepetition);
         return counted.DefaultIfEmpty().Max() + 1;
     }

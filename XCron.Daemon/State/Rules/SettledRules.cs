@@ -1,7 +1,7 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -35,15 +35,15 @@ internal static class SettledRules
         if (task.Settled is { } stored)
             return stored;
 
-        var account = new RecordAccount(task);
+        var view = new RecordRunsView(task);
         var times = SettledTimes.None.ToDraft();
-        foreach (var run in Enumerable.Reverse(account.Rows))
+        foreach (var run in Enumerable.Reverse(view.Rows))
             Note(times, run, task.Ledger);
 
         // A task that this one has replaced in a restore has run these times, and their results are not known here.
         foreach (var range in task.Taken?.Ranges ?? [])
             times.Forget(range.FirstMs, range.LastMs);
-        if (account.ForgottenUntilMs == 0)
+        if (view.ForgottenUntilMs == 0)
             return times.Build();
 
         // The history has dropped runs, so nothing is known about their span. A follower that was created on Tuesday
@@ -51,7 +51,7 @@ internal static class SettledRules
         // was created.
         var steps = chain.ToList();
         var firstTask = steps[^1];
-        times.Forget(firstTask.CreateTimeMs + 1, Math.Min(account.ForgottenUntilMs, LastUsedMs(task, firstTask)));
+        times.Forget(firstTask.CreateTimeMs + 1, Math.Min(view.ForgottenUntilMs, LastUsedMs(task, firstTask)));
 
         // A backfill can have run even earlier times.
         foreach (var backfill in steps.SelectMany(static step => step.Backfill?.All ?? []))
@@ -105,17 +105,17 @@ internal static class SettledRules
     /// Stores the dismissal of ended runs between two times. <see cref="Carry"/> finds only the dismissals in the
     /// ledger, which lacks the runs without a debt.
     /// </summary>
-    public static TaskRecord Dismiss(TaskAccount account, long firstMs, long lastMs)
+    public static TaskRecord Dismiss(TaskRunsView view, long firstMs, long lastMs)
     {
-        if (account.Task.Settled?.ToDraft() is not { } times)
-            return account.Task;
-        foreach (var time in account.Times.Where(timeMs => firstMs <= timeMs && timeMs <= lastMs).Select(account.At))
+        if (view.Task.Settled?.ToDraft() is not { } times)
+            return view.Task;
+        foreach (var time in view.Times.Where(timeMs => firstMs <= timeMs && timeMs <= lastMs).Select(view.At))
         {
             if (time is { Latest.IsOpen: false, HasOwnBody: false, Status: not TimeStatus.Succeeded })
                 times.Dismiss(time.ScheduledMs);
         }
 
-        return account.Task with { Settled = times.Build() };
+        return view.Task with { Settled = times.Build() };
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ internal static class SettledRules
     public static TaskRecord DismissDebts(TaskRecord before, TaskRecord after, long nowMs)
     {
         var times = after.Settled!.ToDraft();
-        foreach (var debt in new RecordAccount(before).Debts)
+        foreach (var debt in new RecordRunsView(before).Debts)
         {
             if (debt.ScheduledMs <= nowMs && after.Ledger?.Find(debt.ScheduledMs) is null)
                 times.Dismiss(debt.ScheduledMs);

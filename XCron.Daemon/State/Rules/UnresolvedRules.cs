@@ -1,7 +1,7 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -71,12 +71,12 @@ internal static class UnresolvedRules
     /// </summary>
     public static TaskRecord Expire(TaskRecord task, long untilMs)
     {
-        var account = new RecordAccount(task);
+        var view = new RecordRunsView(task);
         var left = task.Unresolved?.Without(time => time.NoticedMs <= untilMs && !IsDismissedSkip(time));
         return task with { Unresolved = left };
 
         bool IsDismissedSkip(UnresolvedTime time) =>
-            time.IsDismissed && account.Skips.Exists(row => row.Touches(time.ScheduledMs, time.ScheduledMs));
+            time.IsDismissed && view.Skips.Exists(row => row.Touches(time.ScheduledMs, time.ScheduledMs));
     }
 
     private static UnresolvedTime FailureOf(FinishedRun run, UnresolvedTime? known) =>

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.State.Rules;
@@ -20,18 +20,18 @@ internal static class WorkRules
     /// Raises the work of a new run if a forgotten run may have had the same id. For example, a person asks for Monday,
     /// and the history no longer reaches back to Monday. What the service did then is in the ledger, or else unknown.
     /// </summary>
-    public static OpenRun Begin(TaskAccount account, OpenRun run)
+    public static OpenRun Begin(TaskRunsView view, OpenRun run)
     {
         if (run.Work == Work.None)
             return run;
 
         // The first run of a time has that time as its sequence, so it always gets the same id.
-        var mayReuseForgottenId = run.Sequence == run.ScheduledMs && run.ScheduledMs <= account.ForgottenUntilMs;
+        var mayReuseForgottenId = run.Sequence == run.ScheduledMs && run.ScheduledMs <= view.ForgottenUntilMs;
         if (!mayReuseForgottenId)
             return run;
 
-        var earlierWork = account.Task.Ledger?.Find(run.ScheduledMs)?.Work
-            ?? account.Task.Unresolved?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
+        var earlierWork = view.Task.Ledger?.Find(run.ScheduledMs)?.Work
+            ?? view.Task.Unresolved?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
         return run with { Work = (Work)Math.Max((int)run.Work, (int)earlierWork) };
     }
 

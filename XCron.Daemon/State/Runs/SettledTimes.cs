@@ -9,7 +9,7 @@ namespace XCron.Daemon.State.Runs;
 
 /// <summary>
 /// Stores which times of a task are done and which are dismissed, even after its history has dropped their runs.
-/// <c>SettledRules</c> writes it, and the account reads it. Immutable. The bytes are decoded on first use.
+/// <c>SettledRules</c> writes it, and the view reads it. Immutable. The bytes are decoded on first use.
 /// <para>
 /// It has four lists. Done, Dismissed and Extra are sets of times (<see cref="EvenTimeList"/>). Extra has the successes
 /// for times that the schedule does not have. Forgotten has the spans about which nothing is known, for example because

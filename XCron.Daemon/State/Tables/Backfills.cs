@@ -1,8 +1,8 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -164,7 +164,7 @@ internal sealed class Backfills(StateTables tables)
         : run.ScheduledMs == CurrentTimeOf(backfill);
 
     /// <summary>Whether this run has succeeded, or has ended and its time has succeeded in another way.</summary>
-    private static bool HasSucceeded(TaskAccount step, RunAccount? run)
+    private static bool HasSucceeded(TaskRunsView step, RunView? run)
     {
         if (run is null)
             return false;
@@ -209,9 +209,9 @@ internal sealed class Backfills(StateTables tables)
         {
             if (tables.Find(new TaskId(next.TaskId)) is not { } step)
                 continue;
-            var account = new TaskAccount(step, tables.Failures);
-            if (BackfillRules.MustRepeat(account, sequence, timeMs))
-                Change(BackfillRules.OweAfterCancel(account, sequence, timeMs, nowMs, tables.Version));
+            var view = new TaskRunsView(step, tables.Failures);
+            if (BackfillRules.MustRepeat(view, sequence, timeMs))
+                Change(BackfillRules.OweAfterCancel(view, sequence, timeMs, nowMs, tables.Version));
         }
     }
 
@@ -263,10 +263,10 @@ internal sealed class Backfills(StateTables tables)
                 return;
             }
 
-            var account = new TaskAccount(step, tables.Failures);
+            var view = new TaskRunsView(step, tables.Failures);
             var isLeftOut = backfill.Steps[backfill.Step].LeftOut.Contains(CurrentTimeOf(backfill));
-            var run = isLeftOut ? null : BackfillRules.FindRun(account, backfill);
-            var isDone = isLeftOut || HasSucceeded(account, run);
+            var run = isLeftOut ? null : BackfillRules.FindRun(view, backfill);
+            var isDone = isLeftOut || HasSucceeded(view, run);
 
             // If Monday's import was dismissed, Monday's report has nothing to work on, and is left out too.
             if (isDone || run?.Ended is { IsDismissed: true })
@@ -279,7 +279,7 @@ internal sealed class Backfills(StateTables tables)
             var waitsForPerson = step.Backfill?.StoppedRun is not null;
             var isStopped = backfill.StoppedBy.Length > 0;
             if (!hasOpenRun && !waitsForPerson && !isStopped)
-                Open(account, backfill, run?.Ended, nowMs);
+                Open(view, backfill, run?.Ended, nowMs);
             return;
         }
     }
@@ -288,7 +288,7 @@ internal sealed class Backfills(StateTables tables)
     /// Opens the step's run for the current time. If an earlier run has failed for this time, that run is opened again,
     /// so that the service sees the same id.
     /// </summary>
-    private void Open(TaskAccount step, Backfill backfill, FinishedRun? failed, long nowMs)
+    private void Open(TaskRunsView step, Backfill backfill, FinishedRun? failed, long nowMs)
     {
         // Open and Reopen below raise the revision themselves, so this calls tables.Change and not Change.
         var task = step.Task;

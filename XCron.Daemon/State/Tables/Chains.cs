@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -131,7 +131,7 @@ internal sealed class Chains(StateTables tables)
     }
 
     /// <summary>The work of a time was done by hand, so the followers of successes go on as after a success.</summary>
-    public void DoneByHand(TaskRecord task, TimeAccount time, long nowMs)
+    public void DoneByHand(TaskRecord task, TimeView time, long nowMs)
     {
         var done = new FinishedRun
         {
@@ -160,7 +160,7 @@ internal sealed class Chains(StateTables tables)
         foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
         {
             if (follower.IsWatched && FollowerRules.Takes(follower, timeMs)
-                && TaskAccount.WithoutFailureLog(follower).At(timeMs).HasNoTrace)
+                && TaskRunsView.WithoutFailureLog(follower).At(timeMs).HasNoTrace)
                 Owe(follower, skip);
         }
     }
@@ -205,7 +205,7 @@ internal sealed class Chains(StateTables tables)
 
     /// <summary>The times in the ledger. They include dismissed times that are still to come.</summary>
     private static IEnumerable<long> ListedTimes(TaskRecord task) =>
-        new RecordAccount(task).Debts.Select(static debt => debt.ScheduledMs);
+        new RecordRunsView(task).Debts.Select(static debt => debt.ScheduledMs);
 
     /// <summary>An entry for one skipped time. It carries the time to the rules that expect an ended run.</summary>
     private static FinishedRun SkipOf(long timeMs, long nowMs, SkipReason reason = default) =>
@@ -224,7 +224,7 @@ internal sealed class Chains(StateTables tables)
         var timeMs = run.ScheduledMs;
         if (!settled.HasForgotten(timeMs, timeMs) || !FollowerRules.Takes(follower, timeMs))
             return false;
-        return timeMs > ledger.SettledUntilMs && TaskAccount.WithoutFailureLog(follower).At(timeMs).IsForgotten;
+        return timeMs > ledger.SettledUntilMs && TaskRunsView.WithoutFailureLog(follower).At(timeMs).IsForgotten;
     }
 
     /// <summary>Decides what the end of a run means for one follower. The first case that fits applies.</summary>
@@ -301,7 +301,7 @@ internal sealed class Chains(StateTables tables)
     {
         if (IsRepetitionOfCancelledBackfill(follower, run))
         {
-            var step = new TaskAccount(follower, tables.Failures);
+            var step = new TaskRunsView(follower, tables.Failures);
             if (BackfillRules.MustRepeat(step, run.Sequence, run.ScheduledMs))
             {
                 tables.ChangeFollower(
@@ -335,7 +335,7 @@ internal sealed class Chains(StateTables tables)
             return;
 
         // If the follower has dismissed the time too, the dismissal goes on to its own followers.
-        if (TaskAccount.WithoutFailureLog(follower).At(skip.ScheduledMs).Status == TimeStatus.Dismissed)
+        if (TaskRunsView.WithoutFailureLog(follower).At(skip.ScheduledMs).Status == TimeStatus.Dismissed)
         {
             _dismissed.Enqueue((follower.Id, skip));
             return;

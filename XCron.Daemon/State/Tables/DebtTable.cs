@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -88,7 +88,7 @@ internal sealed class DebtTable
                 return;
             var deadlineMs = DebtRules.NextDeadlineMs(after, ledger);
             var unsettledMs =
-                after.Ordering.WaitsForEarlierTimes ? new RecordAccount(after).FirstUnsettledMs : long.MaxValue;
+                after.Ordering.WaitsForEarlierTimes ? new RecordRunsView(after).FirstUnsettledMs : long.MaxValue;
             _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts)
             {
                 HasFailedRun = after.FailCount != 0,

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -295,7 +295,7 @@ internal sealed class FailureLog : IFailedRuns
                 DropOldest(version);
             Append(failed);
 
-            // Of the failed runs of a time, the one with the highest number stands for it. An account asks whether that
+            // Of the failed runs of a time, the one with the highest number stands for it. A view asks whether that
             // run is unrepeated. If a later failure with a lower number took its place, the answer would be no, and the
             // time would look repaired.
             var earlier = version.Has(Rule.FailuresRepairNothing) ? _unrepeated.GetValueOrDefault(KeyOf(failed)) : 0;

@@ -1,7 +1,7 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -37,9 +37,9 @@ internal static class FormerRules
     private static TaskRecord MarkSettled(TaskRecord before, TaskRecord after, FailureLog failures)
     {
         // Every time was owed. So a time that has had a run, and is neither owed nor a success, was dismissed.
-        var account = new TaskAccount(before, failures, ClusterVersion.V07);
+        var view = new TaskRunsView(before, failures, ClusterVersion.V07);
         var settled =
-            account.Times.Where(timeMs => account.At(timeMs) is { Status: TimeStatus.NotOwed, Latest: not null });
+            view.Times.Where(timeMs => view.At(timeMs) is { Status: TimeStatus.NotOwed, Latest: not null });
         foreach (var timeMs in settled.ToList())
         {
             failures.Mark(after.Id, timeMs, timeMs, RunMarks.Dismissed);

@@ -1,5 +1,5 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -94,6 +94,6 @@ internal interface ITaskReader : ITaskLookup
 
 internal static class TaskReaders
 {
-    public static TaskAccount AccountOf(this ITaskReader state, TaskRecord task) =>
+    public static TaskRunsView ViewOf(this ITaskReader state, TaskRecord task) =>
         new(task, state.Failures, state.Version);
 }

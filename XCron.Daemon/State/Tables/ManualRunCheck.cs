@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.State.Tables.ManualRunVerdict;
 
@@ -24,15 +24,15 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <summary>
     /// Only the latest run of a time can be retried. For an earlier run, the verdict names the latest.
     /// </summary>
-    public ManualRunVerdict Of(TaskAccount account, RetryRun command, int pendingRuns = 0)
+    public ManualRunVerdict Of(TaskRunsView view, RetryRun command, int pendingRuns = 0)
     {
-        var task = account.Task;
+        var task = view.Task;
         if (!tables.Version.Has(Rule.ListedRunsCanBeRetried))
-            account = TaskAccount.WithoutFailureLog(task, tables.Version);
-        if (account.FindRun(command.RunSequence) is not { } named)
+            view = TaskRunsView.WithoutFailureLog(task, tables.Version);
+        if (view.FindRun(command.RunSequence) is not { } named)
             return new Refused(ResultCode.NothingToRetry);
 
-        var time = account.At(named.ScheduledMs);
+        var time = view.At(named.ScheduledMs);
         if (named.HasOwnBody && time is not { HasOwnBody: true, IsBodyForgotten: false })
             return new Refused(ResultCode.BodyForgotten);
         if (command.UnlessSettled && time.IsSettled)
@@ -40,7 +40,7 @@ internal sealed class ManualRunCheck(StateTables tables)
 
         // The runs of a time come latest first. The command is outdated if it names an earlier run, or if the run has
         // had a further attempt since. Attempt 0 in the command accepts any attempt.
-        var latest = account.RunsAt(named.ScheduledMs)[0];
+        var latest = view.RunsAt(named.ScheduledMs)[0];
         var isOutdated = latest.Sequence != named.Sequence
             || (command.Attempt != 0 && command.Attempt != latest.Attempt);
         if (isOutdated || HasSucceeded(latest, time))
@@ -48,7 +48,7 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (latest.Open is { } open)
         {
             // A retry in bulk also hastens a one-time task that waits for one of its max_attempts.
-            var isWaitingOneTime = command.InBulk && account.IsOneTime && open.State == RunState.AwaitingRetry;
+            var isWaitingOneTime = command.InBulk && view.IsOneTime && open.State == RunState.AwaitingRetry;
             var canHasten = isWaitingOneTime || OrderRules.CanHasten(task, open, tables.Version);
             return canHasten ? new Hasten(open) : new Known(latest);
         }
@@ -61,21 +61,21 @@ internal sealed class ManualRunCheck(StateTables tables)
     }
 
     /// <summary>A past time gets only one run, unless the command names the run to repeat.</summary>
-    public ManualRunVerdict Of(TaskAccount account, RunTask command, int pendingRuns = 0)
+    public ManualRunVerdict Of(TaskRunsView view, RunTask command, int pendingRuns = 0)
     {
-        var task = account.Task;
+        var task = view.Task;
         if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.PlannedMs < 0
             || Math.Max(command.ScheduledMs, command.PlannedMs) > command.NowMs)
             return new Refused(ResultCode.Invalid);
         if (command is not { ScheduledMs: 0, Again: "" })
-            return OfPastTime(account, command, pendingRuns);
+            return OfPastTime(view, command, pendingRuns);
 
         // The command names neither a time nor a run, so it asks for a new run now.
         if (!command.Body.IsEmpty && !task.TakesOwnBodies)
             return new Refused(ResultCode.TakesNoBody);
-        if (command.PlannedMs != 0 && OfPlanned(account, command) is { } verdict)
+        if (command.PlannedMs != 0 && OfPlanned(view, command) is { } verdict)
             return verdict;
-        var timeMs = FindUnusedTime(account, command, tables.Version);
+        var timeMs = FindUnusedTime(view, command, tables.Version);
         return OfNewRun(task, timeMs, afterRun: "", command.Body, command, pendingRuns);
     }
 
@@ -93,19 +93,19 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// Finds the run that an earlier call with the same plan has started. That run has the planned time, or the next
     /// earlier one if other work had taken it. Null if there is certainly no such run.
     /// </summary>
-    private static ManualRunVerdict? OfPlanned(TaskAccount account, RunTask command)
+    private static ManualRunVerdict? OfPlanned(TaskRunsView view, RunTask command)
     {
-        var task = account.Task;
-        for (var timeMs = command.PlannedMs; account.Runs.Exists(run => run.ScheduledMs == timeMs); timeMs--)
+        var task = view.Task;
+        for (var timeMs = command.PlannedMs; view.Runs.Exists(run => run.ScheduledMs == timeMs); timeMs--)
         {
-            if (account.Runs.Find(run => run.ScheduledMs == timeMs && HasSameBody(run)) is { } started)
+            if (view.Runs.Find(run => run.ScheduledMs == timeMs && HasSameBody(run)) is { } started)
                 return new Known(started);
         }
 
-        var mayHaveForgotten = command.PlannedMs <= account.ForgottenUntilMs && task.History is { ByHand: > 0 };
+        var mayHaveForgotten = command.PlannedMs <= view.ForgottenUntilMs && task.History is { ByHand: > 0 };
         return mayHaveForgotten ? new Refused(ResultCode.PlanForgotten) : null;
 
-        bool HasSameBody(RunAccount run) => run.HasOwnBody
+        bool HasSameBody(RunView run) => run.HasOwnBody
             ? !command.Body.IsEmpty && (task.OwnBodies?.Find(run.ScheduledMs)?.Body ?? command.Body) == command.Body
             : command.Body.IsEmpty;
     }
@@ -113,32 +113,32 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <summary>
     /// A run that only the log of failures still has counts as a success if its time has succeeded since.
     /// </summary>
-    private static bool HasSucceeded(RunAccount run, TimeAccount time) =>
+    private static bool HasSucceeded(RunView run, TimeView time) =>
         run.Ended?.Status == RunStatus.Ok || (run.IsOnlyInFailureLog && time.Status == TimeStatus.Succeeded);
 
     /// <summary>
     /// The run that already does what the command asks for, or null. That is a run for the same time with the same kind
     /// of body. For a repetition, it must be newer than the run to repeat, or be that run while it is still open.
     /// </summary>
-    private static RunAccount? FindExisting(TaskAccount account, long timeMs, bool hasOwnBody, RunAccount? toRepeat)
+    private static RunView? FindExisting(TaskRunsView view, long timeMs, bool hasOwnBody, RunView? toRepeat)
     {
-        return account.Runs.Find(run => IsSameWork(run) && (IsNewer(run) || (run.IsOpen && run == toRepeat)));
+        return view.Runs.Find(run => IsSameWork(run) && (IsNewer(run) || (run.IsOpen && run == toRepeat)));
 
-        bool IsSameWork(RunAccount run) => run.ScheduledMs == timeMs && run.HasOwnBody == hasOwnBody;
+        bool IsSameWork(RunView run) => run.ScheduledMs == timeMs && run.HasOwnBody == hasOwnBody;
 
-        bool IsNewer(RunAccount run) => run.Sequence > (toRepeat?.Sequence ?? 0);
+        bool IsNewer(RunView run) => run.Sequence > (toRepeat?.Sequence ?? 0);
     }
 
     /// <summary>Stands for the run of a time that has succeeded, when the history has forgotten that run.</summary>
-    private static RunAccount ForgottenSuccessAt(long timeMs) =>
+    private static RunView ForgottenSuccessAt(long timeMs) =>
         new(null, new() { Sequence = timeMs, ScheduledMs = timeMs, Attempt = 0, Status = RunStatus.Ok });
 
     /// <summary>Judges the repetition of a run that the history has dropped. Returns null if it may be sent.</summary>
-    private static Refused? RefuseForgotten(TaskAccount account, RunTask command)
+    private static Refused? RefuseForgotten(TaskRunsView view, RunTask command)
     {
-        var task = account.Task;
+        var task = view.Task;
         if (RunId.Parse(command.Again) is { } id && id.Task == task.Id
-            && account.OfRun(id.Sequence) is { IsBodyForgotten: true })
+            && view.OfRun(id.Sequence) is { IsBodyForgotten: true })
             return new(ResultCode.BodyForgotten);
 
         // UnrepeatedAt is a count of ended and skipped runs, or 0 if the proposer does not know. For example, 100 says
@@ -156,19 +156,19 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// The scheduled time for a run "now". In a periodic task, that time is also the id of the run. So it moves back by
     /// milliseconds until it is neither a due time nor the time of other work.
     /// </summary>
-    private static long FindUnusedTime(TaskAccount account, RunTask command, ClusterVersion version)
+    private static long FindUnusedTime(TaskRunsView view, RunTask command, ClusterVersion version)
     {
-        var task = account.Task;
+        var task = view.Task;
         var timeMs = command.PlannedMs != 0 ? command.PlannedMs : command.NowMs;
         if (!version.Has(Rule.IdsOfTimes) || task.Definition.Type != TaskType.Periodic)
             return timeMs;
-        while (IsNextOrQueued(task, timeMs) || account.Runs.Exists(run => run.Sequence == timeMs)
-            || IsOtherWork(account.At(timeMs)))
+        while (IsNextOrQueued(task, timeMs) || view.Runs.Exists(run => run.Sequence == timeMs)
+            || IsOtherWork(view.At(timeMs)))
             timeMs--;
         return timeMs;
 
         // A run with its own body shares its time with no other run, and with no debt.
-        bool IsOtherWork(TimeAccount time)
+        bool IsOtherWork(TimeView time)
         {
             if (time.HasOwnBody)
                 return true;
@@ -180,16 +180,16 @@ internal sealed class ManualRunCheck(StateTables tables)
         timeMs == task.NextDueMs || timeMs == task.QueuedDueMs;
 
     /// <summary>Judges a command that names a past time, or a run to repeat.</summary>
-    private ManualRunVerdict OfPastTime(TaskAccount account, RunTask command, int pendingRuns)
+    private ManualRunVerdict OfPastTime(TaskRunsView view, RunTask command, int pendingRuns)
     {
-        var task = account.Task;
+        var task = view.Task;
         var isRepetition = command.Again.Length > 0;
-        var toRepeat = account.Runs.Find(run => RunId.Format(task.Id, run.Sequence) == command.Again);
-        if (isRepetition && toRepeat is null && RefuseForgotten(account, command) is { } refusal)
+        var toRepeat = view.Runs.Find(run => RunId.Format(task.Id, run.Sequence) == command.Again);
+        if (isRepetition && toRepeat is null && RefuseForgotten(view, command) is { } refusal)
             return refusal;
 
         var timeMs = toRepeat?.ScheduledMs ?? command.ScheduledMs;
-        var time = account.At(timeMs);
+        var time = view.At(timeMs);
         if (command.UnlessSettled && time.IsSettled)
             return new Refused(ResultCode.Settled);
 
@@ -198,7 +198,7 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (hasOwnBody && body is null)
             return new Refused(ResultCode.BodyForgotten);
 
-        if (FindExisting(account, timeMs, hasOwnBody, toRepeat) is { } existing)
+        if (FindExisting(view, timeMs, hasOwnBody, toRepeat) is { } existing)
             return new Known(existing);
         if (!isRepetition && time is { Latest: null, Status: TimeStatus.Succeeded })
             return new Known(ForgottenSuccessAt(timeMs));
@@ -278,7 +278,7 @@ internal sealed class ManualRunCheck(StateTables tables)
         task is { NextDueMs: not 0, Phase: TaskPhase.Scheduled } && task.NextRunMs <= nowMs;
 
     /// <summary>Whether only a backfill may send this time. A person may retry the run that has stopped it.</summary>
-    private bool IsLeftToBackfill(TaskRecord task, RunAccount run) =>
+    private bool IsLeftToBackfill(TaskRecord task, RunView run) =>
         task.Backfill?.StoppedRun?.Sequence != run.Sequence && Backfills.HasYetToDo(task, run.ScheduledMs, tables);
 
     private bool WaitsForEarlierTime(TaskRecord task, long timeMs) =>

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -15,7 +15,7 @@ internal abstract record ManualRunVerdict
     public sealed record Refused(long Code) : ManualRunVerdict;
 
     /// <summary>Nothing changes, because the time has this run already.</summary>
-    public sealed record Known(RunAccount Run) : ManualRunVerdict;
+    public sealed record Known(RunView Run) : ManualRunVerdict;
 
     /// <summary>An open run that waits for a retry gets its next attempt now.</summary>
     public sealed record Hasten(OpenRun Run) : ManualRunVerdict;

@@ -1,7 +1,7 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
@@ -144,7 +144,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// unsettled time, or the time at which its backfill is working (the first of Times), whichever is earlier.
     /// </summary>
     public static long FirstOpenMs(TaskRecord task) =>
-        Math.Min(new RecordAccount(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
+        Math.Min(new RecordRunsView(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
 
     /// <summary>Whether the task is watched, and another task names it in needs.</summary>
     public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));
@@ -220,7 +220,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         var isOwn = waiter.Backfill?.FirstTask == step.Id;
         var hasPassed = backfill.Steps.Take(backfill.Step).Any(done => done.TaskId == needed.Id.Value)
             && (backfill.Times.Count == 1 || backfill.Times[1] > timeMs);
-        return isOwn || hasPassed ? new RecordAccount(step).FirstUnsettledMs : FirstOpenMs(step);
+        return isOwn || hasPassed ? new RecordRunsView(step).FirstUnsettledMs : FirstOpenMs(step);
     }
 
     private bool CanCauseFault(TaskRecord? before, EncodedDefinition after)

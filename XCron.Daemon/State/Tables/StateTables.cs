@@ -1,7 +1,7 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -220,11 +220,11 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     public TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
     {
         Failures.Mark(task.Id, firstMs, lastMs, RunMarks.Dismissed);
-        task = SettledRules.Dismiss(new TaskAccount(WithSettled(task, task), Failures), firstMs, lastMs);
+        task = SettledRules.Dismiss(new TaskRunsView(WithSettled(task, task), Failures), firstMs, lastMs);
         return MarkRules.Dismiss(task, firstMs, lastMs);
     }
 
-    public TaskAccount AccountOf(TaskRecord task) => new(task, Failures, Version);
+    public TaskRunsView ViewOf(TaskRecord task) => new(task, Failures, Version);
 
     public TaskRecord? Find(TaskId id) => Tasks.Find(id);
 

@@ -4,9 +4,9 @@ using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Api.Operations.Backup;
@@ -47,7 +47,7 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             10 => PostAsync("changeTasks", $"\"action\":\"{Any("pause", "resume", "resume")}\",\"type\":{Any(1, 2)}"),
             11 => PostAsync("runTask", key + RunFields()),
             12 => PostAsync("dismissRun", $"{key},\"{Any("until", "scheduled_time")}\":\"{Any(Times)}\""),
-            < 16 => RepairAsync(key, TaskAccount.WithoutFailureLog(task!)),
+            < 16 => RepairAsync(key, TaskRunsView.WithoutFailureLog(task!)),
             < 18 => ChangeServiceAsync(),
             18 => ApplyAsync(),
             < 22 => ChangeSurroundingsAsync(),
@@ -170,13 +170,13 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
         await PostAsync("apply", $"\"set\":\"{Names[^1]}\",\"prune\":true,\"tasks\":[{string.Join(',', tasks)}]");
     }
 
-    private async Task RepairAsync(string key, TaskAccount account)
+    private async Task RepairAsync(string key, TaskRunsView view)
     {
         // With many open runs, runFailed would wait for room, and the clock stands still.
-        if (account.Runs.Count == 0 || account.Task.Runs.Count >= OpenRuns.MaxCount)
+        if (view.Runs.Count == 0 || view.Task.Runs.Count >= OpenRuns.MaxCount)
             return;
-        var run = Any([.. account.Runs.Take(4)]);
-        var id = RunId.Format(account.Task.Id, run.Sequence);
+        var run = Any([.. view.Runs.Take(4)]);
+        var id = RunId.Format(view.Task.Id, run.Sequence);
         await (_random.Next(4) switch
         {
             < 2 => PostAsync(Any("retryRun", "cancelRun"), $"\"run_id\":\"{id}\""),

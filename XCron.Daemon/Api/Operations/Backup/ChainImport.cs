@@ -4,12 +4,12 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Restores;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -100,7 +100,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         Failed = [.. succession.Ended.Where(static time => !time.IsSettled).TakeLast(MaxShownTimes).Select(TimeOf)],
     };
 
-    private static Moment TimeOf(TimeAccount time) => new(time.ScheduledMs);
+    private static Moment TimeOf(TimeView time) => new(time.ScheduledMs);
 
     /// <summary>Computes the log entry from the state as it is now.</summary>
     private PlannedEntry Plan(IReadOnlyList<DeferredTask> tasks, bool replaces)

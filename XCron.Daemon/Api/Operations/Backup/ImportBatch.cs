@@ -5,11 +5,11 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -276,8 +276,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
         }
 
-        var account = TaskAccount.WithoutFailureLog(record);
-        var unsettled = record.IsWatched ? account.DebtCount : account.Unsettled.Count(static time => time.HasFailed);
+        var view = TaskRunsView.WithoutFailureLog(record);
+        var unsettled = record.IsWatched ? view.DebtCount : view.Unsettled.Count(static time => time.HasFailed);
         var isReplaceable = code == ResultCode.NameTaken && namesake is not null;
         var error = isReplaceable && namesake!.Definition.Name != record.Definition.Name
             ? Namesakes.RefuseRenamed(item.Task, namesake)

@@ -1,11 +1,11 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -57,7 +57,7 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
     /// come later in the file.
     /// </summary>
     private static bool WaitsForEarlier(TaskRecord task, long timeMs) =>
-        task.Ordering.WaitsForEarlierTimes && new RecordAccount(task).FirstUnsettledMs < timeMs;
+        task.Ordering.WaitsForEarlierTimes && new RecordRunsView(task).FirstUnsettledMs < timeMs;
 
     private void CountIfSent(TaskRecordMessage task, long nowMs, OverdueList overdue)
     {

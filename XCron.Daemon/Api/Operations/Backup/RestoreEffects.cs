@@ -3,9 +3,9 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -58,7 +58,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
         foreach (var (name, (_, task, _)) in _unit.Reverse())
         {
             var waiting = task!.IsWatched ? WaitingTimes.Of(task, calendars, state.NowMs) : [];
-            var ownMs = waiting.Append(new RecordAccount(task).FirstUnsettledMs).Min();
+            var ownMs = waiting.Append(new RecordRunsView(task).FirstUnsettledMs).Min();
             var predecessorMs = dueMs.GetValueOrDefault(task.Definition.After?.Name ?? "", long.MaxValue);
             dueMs[name] = Math.Min(ownMs, predecessorMs);
         }
@@ -87,7 +87,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
         // The successes of the task in the cluster from that time on.
         List<long> early =
         [
-            .. new RecordAccount(before).Rows
+            .. new RecordRunsView(before).Rows
                 .Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
                 .Select(static row => row.ScheduledMs).Distinct().Order(),
         ];

@@ -137,17 +137,17 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     /// <summary>Warns of the debts that end because the new calendar does not have their times.</summary>
     private IEnumerable<Wording> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
     {
-        var account = state.AccountOf(task);
-        if (account.DebtCount == 0 || task.Ordering.SendsEveryTime)
+        var view = state.ViewOf(task);
+        if (view.DebtCount == 0 || task.Ordering.SendsEveryTime)
             yield break;
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
-        var replanned = state.AccountOf(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
+        var replanned = state.ViewOf(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
 
         // With only_latest, a debt that gives way to another time is not lost, so only the numbers are compared.
         var ended = task.Watch.OnlyLatest
-            ? account.DebtCount - replanned.DebtCount
-            : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
+            ? view.DebtCount - replanned.DebtCount
+            : view.Times.Count(timeMs => view.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
         if (ended > 0)
             yield return DebtWarnings.OfEnded(ended, Wording.Same(DebtWarnings.NameOf(task)));
     }

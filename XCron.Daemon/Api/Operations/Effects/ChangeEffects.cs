@@ -4,11 +4,11 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -355,7 +355,7 @@ internal sealed class ChangeEffects
         var others = 0L;
         foreach (var step in concerned)
         {
-            var owed = new RecordAccount(step).DebtCount;
+            var owed = new RecordRunsView(step).DebtCount;
             var losesAll = endsWatch || (change.IsNew && step.Id == task.Id);
             if (!losesAll && !keepsOnlyLatest)
                 continue;

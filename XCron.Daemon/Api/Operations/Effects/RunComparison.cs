@@ -1,9 +1,9 @@
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -162,7 +162,7 @@ internal sealed class RunComparison(
     /// <summary>Returns the due times of a period that have had a run or were skipped, oldest first.</summary>
     private List<long> UsedTimes(TaskRecord record, Timetable table, DateOnly first, Period period)
     {
-        var account = state.AccountOf(record);
+        var view = state.ViewOf(record);
         var startMs = old.Zone.StartOf(first);
         var end = period.After(first);
         var endMs = old.Zone.StartOf(end) - 1;
@@ -176,7 +176,7 @@ internal sealed class RunComparison(
         var settled = record.Settled?.Between(earliestMs, endMs + MaxZoneDifferenceMs) ?? [];
         List<long> times =
         [
-            .. from timeMs in account.Times.Union(settled).Order()
+            .. from timeMs in view.Times.Union(settled).Order()
                where earliestMs <= timeMs && IsUsed(timeMs) && MayBeDueTime(timeMs)
                let day = ZoneAt(timeMs).DateOf(timeMs)
                where first <= day && day < end
@@ -197,13 +197,13 @@ internal sealed class RunComparison(
 
             // If this clock is behind, or another clock was ahead, a future time may already have run.
             var isStillComing = table.ComingAfter(timeMs - 1) == timeMs;
-            return !isStillComing && account.At(timeMs) is { Latest: not null } or { Status: TimeStatus.Succeeded };
+            return !isStillComing && view.At(timeMs) is { Latest: not null } or { Status: TimeStatus.Succeeded };
         }
 
         // Due times are usually whole seconds. A run that a person starts for the present moment has milliseconds.
         bool MayBeDueTime(long timeMs) => timeMs % 1000 == 0 || old.Due.NextAfter(timeMs - 1) == timeMs;
 
-        bool IsForgotten(long timeMs) => timeMs <= account.ForgottenUntilMs
+        bool IsForgotten(long timeMs) => timeMs <= view.ForgottenUntilMs
             && (record.Settled is null || record.Settled.HasForgotten(timeMs, timeMs));
 
         Zone ZoneAt(long timeMs) => zones.FindLast(former => former.UntilMs >= timeMs).Zone ?? old.Zone;
@@ -264,7 +264,7 @@ internal sealed class RunComparison(
     /// </summary>
     private Wording? OfDismissals()
     {
-        var dismissedMs = new RecordAccount(changed).Debts.FirstOrDefault(IsLostDismissal).ScheduledMs;
+        var dismissedMs = new RecordRunsView(changed).Debts.FirstOrDefault(IsLostDismissal).ScheduledMs;
         return dismissedMs == 0 ? null : ChangeWarnings.DismissalLost(Format(dismissedMs, old), Name);
     }
 

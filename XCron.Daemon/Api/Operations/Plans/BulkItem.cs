@@ -1,6 +1,6 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Api.Operations.Plans;
 
@@ -8,7 +8,7 @@ namespace XCron.Daemon.Api.Operations.Plans;
 /// A task that a call wants to change, or a scheduled time that it wants to repair. TimeMs is 0 for a whole task. Seen
 /// is the latest run of the time when the call found it, or null if it had none.
 /// </summary>
-internal sealed record BulkItem(TaskId Task, long TimeMs, RunAccount? Seen)
+internal sealed record BulkItem(TaskId Task, long TimeMs, RunView? Seen)
 {
     /// <summary>The task as the call has just read it. Null if the planner must read it.</summary>
     public TaskRecord? Found { get; init; }
@@ -22,7 +22,7 @@ internal sealed record BulkItem(TaskId Task, long TimeMs, RunAccount? Seen)
     /// Whether this is still the run that the call has seen. An open run stays the same through further attempts. An
     /// ended run does not if somebody has retried it since, because a retry keeps its number.
     /// </summary>
-    public bool Means(RunAccount latest)
+    public bool Means(RunView latest)
     {
         if (Seen is null || latest.Sequence != Seen.Sequence)
             return false;

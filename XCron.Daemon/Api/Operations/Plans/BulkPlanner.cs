@@ -2,9 +2,9 @@ using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -132,7 +132,7 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
         var opening = 0;
         foreach (var item in items)
         {
-            if (item.Task != check?.Account.Task.Id)
+            if (item.Task != check?.View.Task.Id)
             {
                 check = (item.Found ?? state.Tasks.Find(item.Task)) is { } task ? state.CheckOf(task) : null;
                 opening = 0;
@@ -147,7 +147,7 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
 
             opening += verdict.Outcome == RepairOutcome.Hastens ? 0 : 1;
             Planned?.Invoke(item);
-            yield return new(item, verdict, ExpectationOf(check!.Account.Task));
+            yield return new(item, verdict, ExpectationOf(check!.View.Task));
         }
     }
 
@@ -173,18 +173,18 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
         // A dismissal is for one revision of its task, so a second one waits until the first is applied.
         if (intent is { Action: PlanAction.Dismiss, IsDryRun: false } && opening > 0)
             return Refusal(item, ResultCode.Changed);
-        return WithinPlan(check.Account, item, Judge(check, item, opening));
+        return WithinPlan(check.View, item, Judge(check, item, opening));
     }
 
     /// <summary>A dry run counts what a verdict would touch. A real call touches only that.</summary>
-    private RepairVerdict WithinPlan(TaskAccount account, BulkItem item, RepairVerdict verdict)
+    private RepairVerdict WithinPlan(TaskRunsView view, BulkItem item, RepairVerdict verdict)
     {
-        var task = account.Task;
+        var task = view.Task;
         var touches = verdict.Command is not null || verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
         if (!touches)
         {
             if (BulkTally.ReasonOf(verdict.Outcome) is { } reason)
-                Draft?.Show(task, account.At(item.TimeMs), reason);
+                Draft?.Show(task, view.At(item.TimeMs), reason);
             return verdict;
         }
 
@@ -193,7 +193,7 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
 
         // One command dismisses all its times, so all are left out if the person has not seen one of them.
         var isForTask = intent.Action.IsForTasks();
-        var times = isForTask ? [] : verdict.Times ?? [account.At(item.TimeMs)];
+        var times = isForTask ? [] : verdict.Times ?? [view.At(item.TimeMs)];
 
         // The warnings of a dismissal come and go with the attempts of its run, so they do not count.
         var warnings = intent.Action == PlanAction.Dismiss ? 0 : verdict.Warnings.Count;

@@ -1,8 +1,8 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Input;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Plans;
@@ -82,7 +82,7 @@ internal sealed class Plan
 
     /// <summary>Whether the dry run has counted this time, and nobody has retried or repeated it since.</summary>
     /// <param name="warnings">How many warnings the time has now. The person has not seen a further one.</param>
-    public bool Has(TaskId task, TimeAccount time, int warnings = 0)
+    public bool Has(TaskId task, TimeView time, int warnings = 0)
     {
         foreach (var item in ItemsOf(task))
         {
@@ -95,8 +95,8 @@ internal sealed class Plan
 
     public bool Allows(TaskId task) => !IsWhole || Has(task);
 
-    /// <inheritdoc cref="Has(TaskId, TimeAccount, int)"/>
-    public bool Allows(TaskId task, TimeAccount time, int warnings) =>
+    /// <inheritdoc cref="Has(TaskId, TimeView, int)"/>
+    public bool Allows(TaskId task, TimeView time, int warnings) =>
         Has(task, time, warnings) || (!IsWhole && ItemsOf(task) is [] or [{ TimeMs: 0 }]);
 
     /// <summary>Whether somebody has edited, paused or resumed the task since the dry run counted it.</summary>

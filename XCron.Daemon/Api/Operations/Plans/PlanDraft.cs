@@ -4,9 +4,9 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
@@ -54,7 +54,7 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
     }
 
     /// <summary>Counts scheduled times of a task, shows them, and says what follows from them.</summary>
-    public void Count(TaskRecord task, IReadOnlyList<TimeAccount> times, int warnings)
+    public void Count(TaskRecord task, IReadOnlyList<TimeView> times, int warnings)
     {
         var item = PlanItem.Of(task, action);
         foreach (var time in times)
@@ -67,7 +67,7 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
     }
 
     /// <param name="leftOut">Why the action does not touch the time, or null.</param>
-    public void Show(TaskRecord task, TimeAccount time, string? leftOut = null)
+    public void Show(TaskRecord task, TimeView time, string? leftOut = null)
     {
         if (_runs.Count == MaxShownRuns)
             return;
@@ -92,7 +92,7 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
     }
 
     /// <summary>Says what the action means for the next steps of a chain, and for the runs that are blocked.</summary>
-    public void SayEffects(TaskRecord task, IReadOnlyList<TimeAccount> times)
+    public void SayEffects(TaskRecord task, IReadOnlyList<TimeView> times)
     {
         if (_effects.Count >= MaxEffects)
             return;
@@ -114,7 +114,7 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
     }
 
     /// <summary>A follower of successes runs once for each time, so it is left out if it has had these times.</summary>
-    private string[] NextStepsOf(TaskRecord task, IReadOnlyList<TimeAccount> times)
+    private string[] NextStepsOf(TaskRecord task, IReadOnlyList<TimeView> times)
     {
         if (!task.Definition.IsManual && times.All(static time => time.HasOwnBody))
             return [];
@@ -123,6 +123,6 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
             .Take(MaxNamedSteps).Select(DebtWarnings.NameOf)];
 
         bool MayFollow(TaskRecord step) => step.Definition.After!.When != AfterWhen.Succeeds
-            || !times.All(time => new RecordAccount(step).Remembers(time.ScheduledMs));
+            || !times.All(time => new RecordRunsView(step).Remembers(time.ScheduledMs));
     }
 }

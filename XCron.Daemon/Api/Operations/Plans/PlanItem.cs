@@ -1,7 +1,7 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Plans;
@@ -53,7 +53,7 @@ internal readonly record struct PlanItem(TaskId Task, long Fingerprint)
         return new(task.Id, (content << TimeBits) | time);
     }
 
-    public PlanItem At(long timeMs, RunAccount? run, int warnings) => this with
+    public PlanItem At(long timeMs, RunView? run, int warnings) => this with
     {
         TimeMs = timeMs,
         Sequence = run?.Sequence ?? 0,
@@ -71,7 +71,7 @@ internal readonly record struct PlanItem(TaskId Task, long Fingerprint)
         return current == Fingerprint || current == (Fingerprint & ~TimeMask);
     }
 
-    public bool Means(TimeAccount time) => Covers(At(time.ScheduledMs, time.Latest, warnings: 0));
+    public bool Means(TimeView time) => Covers(At(time.ScheduledMs, time.Latest, warnings: 0));
 
     /// <summary>Whether a later look has found the same run, with no further warning.</summary>
     public bool Covers(PlanItem later) =>

@@ -8,10 +8,10 @@ using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Platform;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -111,7 +111,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         var days = DaysOf(step);
         var depth = before is null ? 0 : before.Depth + 1;
-        return new(days, new NearbyRuns(state.Tasks, days.Account, _nowMs), before, depth);
+        return new(days, new NearbyRuns(state.Tasks, days.View, _nowMs), before, depth);
     }
 
     /// <summary>Lists the steps depth first. Refuses a chain with tasks that the caller may not see.</summary>
@@ -262,7 +262,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             if (timeMs == 0 || timeMs > lastMs)
                 break;
             var mayHaveRun = days.FindRun(timeMs) is not null || days.IsForgotten(timeMs);
-            if (!mayHaveRun && days.Account.At(timeMs) is { Skip: null, Status: not TimeStatus.Dismissed })
+            if (!mayHaveRun && days.View.At(timeMs) is { Skip: null, Status: not TimeStatus.Dismissed })
                 unowed.Add(timeMs);
         }
 
@@ -289,7 +289,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         }
 
         var waitedFor = state.Tasks.Order.EarlierThan(task, firstMs)?.Task
-            ?? _earlier.Find(step => new RecordAccount(step).FirstUnsettledMs <= times[^1]);
+            ?? _earlier.Find(step => new RecordRunsView(step).FirstUnsettledMs <= times[^1]);
         return (waitedFor ?? open) is not { } cause ? null : new ApiError(
             ApiCode.Conflict,
             ActionRefusals.ChainWaits(NameOf(cause), isInRange: waitedFor is null),
@@ -345,14 +345,14 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     }
 
     /// <summary>What a step knows of the day of this time. <c>days</c> finds the step's runs by their day.</summary>
-    private static TimeAccount TimeOf(BusinessDays days, long timeMs) =>
-        days.Account.At(days.FindRun(timeMs) ?? timeMs);
+    private static TimeView TimeOf(BusinessDays days, long timeMs) =>
+        days.View.At(days.FindRun(timeMs) ?? timeMs);
 
     /// <summary>
     /// <c>plannedMs</c> is a time of the backfill. <c>time</c> is what the step knows of that day, and can be at
     /// another hour if the schedule has changed.
     /// </summary>
-    private Verdict Judge(Step step, TimeAccount time, long plannedMs)
+    private Verdict Judge(Step step, TimeView time, long plannedMs)
     {
         // "dismiss --until" also covers the times before the task was created, which nobody has meant to dismiss. So
         // such a time counts as dismissed only if the task knows a run or a result for it.
@@ -455,7 +455,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     /// </summary>
     private List<long> FindUnmatched(List<long> times) =>
     [
-        .. times.Where(timeMs => !_steps[0].LeftOut.Contains(timeMs)).Select(_steps[0].Days.Account.At)
+        .. times.Where(timeMs => !_steps[0].LeftOut.Contains(timeMs)).Select(_steps[0].Days.View.At)
             .SelectMany(_steps[0].Nearby.FindOfOtherSchedule).Distinct().Take(MaxNamed),
     ];
 
@@ -467,7 +467,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         List<long> ran =
         [
-            .. new RecordAccount(needer).Rows.Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
+            .. new RecordRunsView(needer).Rows.Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
                 .Select(static row => row.ScheduledMs).Distinct().Order(),
         ];
         return ran.Count == 0
@@ -501,7 +501,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     private sealed record Step(BusinessDays Days, NearbyRuns Nearby, Step? Before, int Depth)
     {
-        public TaskRecord Task => Days.Account.Task;
+        public TaskRecord Task => Days.View.Task;
 
         /// <summary>The times for which this step gets no run.</summary>
         public HashSet<long> LeftOut { get; } = [];

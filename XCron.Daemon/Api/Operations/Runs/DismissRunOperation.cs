@@ -6,8 +6,8 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -160,7 +160,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
 
         var dismissed = done.Sum(static step => step.Dismissed);
         var foundNoTime = dismissed == 0 && request.UntilMs == 0;
-        if (foundNoTime && state.AccountOf(first).At(request.ScheduledMs).Status != TimeStatus.Dismissed)
+        if (foundNoTime && state.ViewOf(first).At(request.ScheduledMs).Status != TimeStatus.Dismissed)
             warnings.Add(RunWarnings.NothingDismissed);
         return new DismissResponse
         {

@@ -1,10 +1,10 @@
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -20,11 +20,11 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// in_order, a dismissed time is never sent. Any other task still sends the times that have yet to come. The parameter
 /// <c>skips</c> is the request's "skip", by which a person accepts that a time without any attempt is dismissed.
 /// </remarks>
-internal sealed class DismissalCheck(StateAccess state, TaskAccount account, DismissRun command)
+internal sealed class DismissalCheck(StateAccess state, TaskRunsView view, DismissRun command)
 {
     private const int MaxNamed = 10;
 
-    private readonly TaskRecord _task = account.Task;
+    private readonly TaskRecord _task = view.Task;
 
     // The latest time that the command dismisses.
     private readonly long _lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
@@ -32,7 +32,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     // Whether the person says that the work was done by hand (followers = run), for a time that a backfill has yet to
     // finish.
     private readonly bool _isDoneInBackfill =
-        command.RunsFollowers && Backfills.HasYetToDo(account.Task, command.ScheduledMs, state.Tasks);
+        command.RunsFollowers && Backfills.HasYetToDo(view.Task, command.ScheduledMs, state.Tasks);
 
     private ApiError? InBackfill => state.ErrorOf(ResultCode.InBackfill, default(Subject));
 
@@ -63,8 +63,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     public ApiError? Refuse(bool skips)
     {
         // The dismissal of a coming time takes an entry in the ledger, unless the time already has one.
-        var isLedgerFull = command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1;
-        if (isLedgerFull && account.At(_lastMs).Debt is null)
+        var isLedgerFull = command.Ahead && view.Debts.Count >= Ledger.MaxDebts - 1;
+        if (isLedgerFull && view.At(_lastMs).Debt is null)
             return new(ApiCode.Conflict, ActionRefusals.TooManyListed(Ledger.MaxDebts), ApiReason.LimitReached);
         if (command.Due is { IsLater: true } && HasNoRoomForLaterTime())
         {
@@ -101,7 +101,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
         // It is normal that one step of many has nothing to dismiss. But a call that runs the followers has only one
         // step, so its time is wrong unless the call is a repeat.
-        var hasWrongTime = command.RunsFollowers && account.At(_lastMs).Status != TimeStatus.Dismissed;
+        var hasWrongTime = command.RunsFollowers && view.At(_lastMs).Status != TimeStatus.Dismissed;
         return hasWrongTime ? [warning] : [];
     }
 
@@ -114,7 +114,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     private bool HasYetToPassOn(TaskRecord earlierStep) =>
         earlierStep.IsStillDue(_lastMs)
-        || new RecordAccount(earlierStep).Debts
+        || new RecordRunsView(earlierStep).Debts
             .Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs));
 
     /// <summary>
@@ -123,18 +123,18 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// </summary>
     private ApiError? RefuseInOrder(bool skips)
     {
-        if (account.Runs.Find(run => Covers(run.ScheduledMs) && IsAtWork(run)) is { } busy)
+        if (view.Runs.Find(run => Covers(run.ScheduledMs) && IsAtWork(run)) is { } busy)
             return InProgress(busy.Sequence);
 
-        var coversComingTime = command.Ahead || (command.UntilMs > account.DismissedUntilMs && IsComing);
+        var coversComingTime = command.Ahead || (command.UntilMs > view.DismissedUntilMs && IsComing);
         var coversUntriedTime =
-            coversComingTime || account.Unsettled.Any(time => Covers(time.ScheduledMs) && HasHadNoAttempt(time));
+            coversComingTime || view.Unsettled.Any(time => Covers(time.ScheduledMs) && HasHadNoAttempt(time));
         if (coversUntriedTime && !skips)
             return new ApiError(ApiCode.Conflict, ActionRefusals.NeverAttempted, ApiReason.SkipRequired);
         return null;
     }
 
-    private static bool HasHadNoAttempt(TimeAccount time) =>
+    private static bool HasHadNoAttempt(TimeView time) =>
         time.Latest is { } run ? run.Attempt == 0 : time.Status is TimeStatus.Coming or TimeStatus.Skipped;
 
     /// <summary>
@@ -174,7 +174,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         ApiCode.Conflict, ActionRefusals.AttemptInProgress(RunId.Format(_task.Id, sequence)), ApiReason.RunInProgress);
 
     /// <summary>Whether a worker has the run as a long job, or a live node has claimed it.</summary>
-    private bool IsAtWork(RunAccount run)
+    private bool IsAtWork(RunView run)
     {
         if (run.Open is not { } open)
             return false;
@@ -195,9 +195,9 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
             return false;
 
         // In a dry run, the follower has not got the debt yet.
-        var passesDebtOn = account.Debts.Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)
-            && state.AccountOf(follower).At(debt.ScheduledMs).HasNoTrace);
-        return passesDebtOn || IsComing || new RecordAccount(follower).FirstUnsettledMs <= _lastMs;
+        var passesDebtOn = view.Debts.Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)
+            && state.ViewOf(follower).At(debt.ScheduledMs).HasNoTrace);
+        return passesDebtOn || IsComing || new RecordRunsView(follower).FirstUnsettledMs <= _lastMs;
     }
 
     private Wording? WarningOfTask(long dismissed)
@@ -206,7 +206,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         // older debts, so none of them can be dismissed by itself.
         if (dismissed == 0)
         {
-            var onlyCountedUntilMs = account.OlderDebts.UntilMs;
+            var onlyCountedUntilMs = view.OlderDebts.UntilMs;
             if (_lastMs <= onlyCountedUntilMs)
                 return RunWarnings.OnlyCounted(UnixTime.Format(onlyCountedUntilMs));
             if (command.ScheduledMs != 0)
@@ -221,7 +221,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     {
         // Only an attempt that has already gone out may still do work: that of a run that waits for no further attempt,
         // or a long job that a worker may have.
-        var open = _task.Runs.Where(run => account.IsOneTime || Covers(run.ScheduledMs));
+        var open = _task.Runs.Where(run => view.IsOneTime || Covers(run.ScheduledMs));
         if (open.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork))
             return RunWarnings.MayStillWork;
         if (_task.RetriesForTime)

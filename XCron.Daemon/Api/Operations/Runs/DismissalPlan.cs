@@ -1,10 +1,10 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -41,9 +41,9 @@ internal sealed class DismissalPlan
             ? new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars)
             : null;
 
-        var account = state.AccountOf(task);
+        var view = state.ViewOf(task);
         var givenMs = Math.Max(wish.ScheduledMs, wish.UntilMs);
-        var times = new ScheduledTimes(state, account);
+        var times = new ScheduledTimes(state, view);
 
         // A person gives whole seconds, so look up the exact time that is meant. It is null if the task has no such
         // time, and for an until in the future, which is taken as it is.
@@ -61,7 +61,7 @@ internal sealed class DismissalPlan
             Owed = DebtPlanner.Name(task, _due, nowMs),
             RunsFollowers = wish.RunsFollowers,
         };
-        Check = new DismissalCheck(state, account, Command);
+        Check = new DismissalCheck(state, view, Command);
 
         // With in_order, a full ledger lists only the oldest debts. The dismissal makes room in it, so the next
         // times must be listed at once.
@@ -73,7 +73,7 @@ internal sealed class DismissalPlan
 
         // A new until also replaces an earlier until that reaches into the future. The command lists the future times
         // that are dismissed from now on, because some followers owe them.
-        var changesFutureTimes = Command.UntilMs != 0 && Math.Max(Command.UntilMs, account.DismissedUntilMs) > nowMs;
+        var changesFutureTimes = Command.UntilMs != 0 && Math.Max(Command.UntilMs, view.DismissedUntilMs) > nowMs;
         if (changesFutureTimes)
             Command.Coming = DebtPlanner.NameComing(task, _due, nowMs, Command.UntilMs);
 
@@ -91,21 +91,21 @@ internal sealed class DismissalPlan
     public ApiError? Error { get; }
 
     /// <summary>The times that the command would dismiss, as far as the task lists them one by one.</summary>
-    public List<TimeAccount> Times => field ??= [.. ListedTimes.Concat(ScheduledDue)];
+    public List<TimeView> Times => field ??= [.. ListedTimes.Concat(ScheduledDue)];
 
-    private IEnumerable<TimeAccount> ListedTimes =>
-        Account.Unsettled.Where(time => Account.IsOneTime || Check.Covers(time.ScheduledMs));
+    private IEnumerable<TimeView> ListedTimes =>
+        View.Unsettled.Where(time => View.IsOneTime || Check.Covers(time.ScheduledMs));
 
     /// <summary>The first of the times that the command takes out of the schedule.</summary>
-    private IEnumerable<TimeAccount> ScheduledDue => Command.Due switch
+    private IEnumerable<TimeView> ScheduledDue => Command.Due switch
     {
-        { IsLater: true } => [Account.At(Command.ScheduledMs)],
+        { IsLater: true } => [View.At(Command.ScheduledMs)],
         { Skipped: { } skipped } =>
-            PausedTimes.Of(_state, Account).TakeWhile(time => time.ScheduledMs <= skipped.LastMs).Take(MaxDueTimes),
+            PausedTimes.Of(_state, View).TakeWhile(time => time.ScheduledMs <= skipped.LastMs).Take(MaxDueTimes),
         _ => [],
     };
 
-    private TaskAccount Account => field ??= _state.AccountOf(DebtRules.AddDebts(_task, Command.Owed));
+    private TaskRunsView View => field ??= _state.ViewOf(DebtRules.AddDebts(_task, Command.Owed));
 
     /// <summary>What the command would do with these times.</summary>
     public DismissResult Predict()
@@ -114,7 +114,7 @@ internal sealed class DismissalPlan
         var count = Command.Due?.Skipped is { } skipped ? ListedTimes.Count() + skipped.Count : Times.Count;
         return new()
         {
-            Dismissed = Math.Max(count, Command.Ahead ? 1 : 0), Outstanding = Account.OutstandingCount - ended,
+            Dismissed = Math.Max(count, Command.Ahead ? 1 : 0), Outstanding = View.OutstandingCount - ended,
         };
     }
 

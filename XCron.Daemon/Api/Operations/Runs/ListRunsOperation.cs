@@ -6,10 +6,10 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -21,7 +21,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// the others from new to old.
 /// </summary>
 /// <remarks>
-/// The rows have three sources: the account of the one task or the node's recent runs, <see cref="ComingRuns"/> for
+/// The rows have three sources: the view of the one task or the node's recent runs, <see cref="ComingRuns"/> for
 /// runs that have not started, and <see cref="UnsettledRuns"/> for the lists with one row for each scheduled time.
 /// </remarks>
 internal sealed class ListRunsOperation(
@@ -185,20 +185,20 @@ internal sealed class ListRunsOperation(
     }
 
     /// <summary>The open and ended runs of a task. Some requests add failed runs that its history dropped.</summary>
-    private static IEnumerable<TaskRun> RowsOf(TaskAccount account, Request request) =>
+    private static IEnumerable<TaskRun> RowsOf(TaskRunsView view, Request request) =>
     [
-        .. from run in account.Runs where run.IsOpen select TaskRun.Of(account.Task, run.Open!),
-        .. from row in account.Rows.Concat(request.WantsOlderFailures ? account.OlderFailures : [])
-           select TaskRun.Of(account.Task, row),
+        .. from run in view.Runs where run.IsOpen select TaskRun.Of(view.Task, run.Open!),
+        .. from row in view.Rows.Concat(request.WantsOlderFailures ? view.OlderFailures : [])
+           select TaskRun.Of(view.Task, row),
     ];
 
-    /// <summary>The first matching runs that are open or have ended. Without an account, of all tasks.</summary>
-    private List<TaskRun> FindStarted(Request request, TaskAccount? account, int maxRuns)
+    /// <summary>The first matching runs that are open or have ended. Without a view, of all tasks.</summary>
+    private List<TaskRun> FindStarted(Request request, TaskRunsView? view, int maxRuns)
     {
         var found = new FirstFew<TaskRun, RunCursor>(maxRuns);
-        foreach (var run in account is null ? OfAllTasks(request) : RowsOf(account, request))
+        foreach (var run in view is null ? OfAllTasks(request) : RowsOf(view, request))
         {
-            if (request.Matches(run) && (request.Status != Dismissed || IsDismissed(run, account)))
+            if (request.Matches(run) && (request.Status != Dismissed || IsDismissed(run, view)))
                 found.Add(run, run.Cursor);
         }
 
@@ -207,17 +207,17 @@ internal sealed class ListRunsOperation(
 
     /// <summary>
     /// The node's copy of a recent run does not change after the run has ended, so only the task knows of a later
-    /// dismissal. <c>only</c> is the task's account if the list is of one task.
+    /// dismissal. <c>only</c> is the task's view if the list is of one task.
     /// </summary>
-    private bool IsDismissed(TaskRun run, TaskAccount? only)
+    private bool IsDismissed(TaskRun run, TaskRunsView? only)
     {
         if (run.Ended is { Status: RunStatus.Ok })
             return false;
 
-        var account = only ?? (state.Tasks.Find(run.Task) is { } task ? state.AccountOf(task) : null);
-        return account is null
+        var view = only ?? (state.Tasks.Find(run.Task) is { } task ? state.ViewOf(task) : null);
+        return view is null
             ? run.Ended is { IsDismissed: true }
-            : account.At(run.ScheduledMs).Status == TimeStatus.Dismissed;
+            : view.At(run.ScheduledMs).Status == TimeStatus.Dismissed;
     }
 
     /// <summary>
@@ -227,7 +227,7 @@ internal sealed class ListRunsOperation(
     private IEnumerable<TaskRun> OfAllTasks(Request request)
     {
         var runs = recentRuns.Read();
-        if (request is not { Status: Failed, Type: TaskType.Periodic } || IsComplete(request, account: null))
+        if (request is not { Status: Failed, Type: TaskType.Periodic } || IsComplete(request, view: null))
             return runs;
         using var scan = new TaskScan(state.Tasks) { OnlyPeriodic = true };
         var older = new FirstFew<TaskRun, RunCursor>(request.Limit + 1);
@@ -236,7 +236,7 @@ internal sealed class ListRunsOperation(
             var task = new TaskFrame(scan.Frame);
             if (task.FailCount == 0)
                 continue;
-            foreach (var run in RowsOf(state.AccountOf(task.ToRecord(queue: null)), request).Where(request.Matches))
+            foreach (var run in RowsOf(state.ViewOf(task.ToRecord(queue: null)), request).Where(request.Matches))
                 older.Add(run, run.Cursor);
         }
 
@@ -245,50 +245,50 @@ internal sealed class ListRunsOperation(
 
     private RunListResponse Find(Request request)
     {
-        var account = request.Record is null ? null : state.AccountOf(request.Record);
+        var view = request.Record is null ? null : state.ViewOf(request.Record);
         var hasRowForEachTime = request.Status is Outstanding or Unsettled
             || request is { Status: RunPresenter.Waiting, Record.Ordering.WaitsForEarlierTimes: true }
             || request is { Status: RunPresenter.Waiting, Record.Phase: TaskPhase.Paused };
-        return hasRowForEachTime ? ListTimes(request, account) : ListRuns(request, account);
+        return hasRowForEachTime ? ListTimes(request, view) : ListRuns(request, view);
     }
 
-    private RunListResponse ListTimes(Request request, TaskAccount? account)
+    private RunListResponse ListTimes(Request request, TaskRunsView? view)
     {
         var unsettled = new UnsettledRuns(state, _presenter);
         var rows = unsettled.Find(request);
 
         // A ledger accounts for every owed time. A task without a ledger knows only the times in its history. A list of
-        // all tasks has no account, and can only be of outstanding times, which come from ledgers.
-        var isFromLedger = account is null || account.Task.IsWatched || request.Status == Outstanding;
+        // all tasks has no view, and can only be of outstanding times, which come from ledgers.
+        var isFromLedger = view is null || view.Task.IsWatched || request.Status == Outstanding;
         return new RunListResponse
         {
             Runs = rows.Take(request.Limit).Select(static one => one.Row),
-            Complete = isFromLedger || (IsComplete(request, account) && unsettled.ListsAllSkipped(request, account!)),
+            Complete = isFromLedger || (IsComplete(request, view) && unsettled.ListsAllSkipped(request, view!)),
             NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Cursor) : null,
         };
     }
 
-    private RunListResponse ListRuns(Request request, TaskAccount? account)
+    private RunListResponse ListRuns(Request request, TaskRunsView? view)
     {
         // Read one more than the page needs, to know whether there is another page.
-        var runs = request.Status == Due ? [] : FindStarted(request, account, request.Limit + 1);
+        var runs = request.Status == Due ? [] : FindStarted(request, view, request.Limit + 1);
 
         // Runs that have not started are the last ones in the order.
         if (request.Status is Due or RunPresenter.Waiting)
             runs.AddRange(comingRuns.Find(request.ToDueQuery(state.NowMs)));
         var attempts = request.Record is null ? null : recentRuns.ReadAttempts(request.Record.Id);
         var urls = new Dictionary<TaskId, string?>();
-        var repairs = new RepairPresenter(state, account);
+        var repairs = new RepairPresenter(state, view);
         return new RunListResponse
         {
             Runs = runs.Take(request.Limit).Select(run => repairs.With(RowOf(run), run)),
-            Complete = IsComplete(request, account),
+            Complete = IsComplete(request, view),
             NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Cursor) : null,
         };
 
-        TaskRunResponse RowOf(TaskRun run) => account is null && HasFormerUrl(run, urls)
+        TaskRunResponse RowOf(TaskRun run) => view is null && HasFormerUrl(run, urls)
             ? _presenter.Of(run) with { UrlChanged = true }
-            : _presenter.Of(run, account, attempts?[run.Cursor.Sequence]);
+            : _presenter.Of(run, view, attempts?[run.Cursor.Sequence]);
     }
 
     /// <summary>
@@ -313,11 +313,11 @@ internal sealed class ListRunsOperation(
     }
 
     /// <summary>False if xcron has forgotten runs that may match the request.</summary>
-    private bool IsComplete(Request request, TaskAccount? account)
+    private bool IsComplete(Request request, TaskRunsView? view)
     {
         if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running or Retrying)
             return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
-        var forgottenUntilMs = account?.ForgottenUntilMs
+        var forgottenUntilMs = view?.ForgottenUntilMs
             ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == Failed);
         return forgottenUntilMs == 0 || forgottenUntilMs < request.BeginMs;
     }

@@ -4,11 +4,11 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -26,15 +26,15 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
     /// <summary>How far the clock of the node that has made a plan may be ahead.</summary>
     private const long MaxClockLeadMs = 10_000;
 
-    private readonly TaskAccount _account = state.AccountOf(task);
+    private readonly TaskRunsView _view = state.ViewOf(task);
 
     // The run to repeat, if the task knows it.
-    private RunAccount? _repeated;
+    private RunView? _repeated;
 
     // Whether the request's time only stands for "now". The schedule does not have it, and no open run is later.
     private bool _meansNow;
 
-    public RunCautions Cautions => field ??= new(state, _account);
+    public RunCautions Cautions => field ??= new(state, _view);
 
     /// <summary>The time that the run is for, or 0 for now.</summary>
     public long TimeMs => _repeated?.ScheduledMs ?? command.ScheduledMs;
@@ -46,7 +46,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         .At(command.PlannedMs != 0 ? command.PlannedMs : TimeMs, _repeated, Cautions.Warnings.Count);
 
     /// <summary>Whether the new run would do the same work as a run that waits for its retry.</summary>
-    private bool IsSameWork => command.Body.IsEmpty && (_account.IsOneTime || request.IsForNow || _meansNow);
+    private bool IsSameWork => command.Body.IsEmpty && (_view.IsOneTime || request.IsForNow || _meansNow);
 
     /// <summary>Returns why the command must not be sent, or null.</summary>
     public ApiError? Prepare()
@@ -69,7 +69,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
                 return outdated;
         }
 
-        var check = new RepairCheck(state.Tasks, _account, state.NowMs);
+        var check = new RepairCheck(state.Tasks, _view, state.NowMs);
         var verdict = _repeated is not null ? check.OfRepetition(command, _repeated)
             : command.ScheduledMs != 0 ? check.OfFirstRun(command)
             : new(RepairOutcome.Opens);
@@ -92,11 +92,11 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         draft.Confirm.AddRange(Cautions.Confirm);
         draft.Count(Item);
         var time = TimeMs == 0
-            ? new TimeAccount(command.PlannedMs != 0 ? command.PlannedMs : command.NowMs)
+            ? new TimeView(command.PlannedMs != 0 ? command.PlannedMs : command.NowMs)
             {
                 HasOwnBody = !command.Body.IsEmpty,
             }
-            : _account.At(TimeMs);
+            : _view.At(TimeMs);
         draft.Show(task, time);
         draft.SayEffects(task, [time]);
         if (TimeMs == 0)
@@ -111,10 +111,10 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
     /// </summary>
     private ApiError? FindTime()
     {
-        if (command.ScheduledMs == 0 || _account.IsOneTime)
+        if (command.ScheduledMs == 0 || _view.IsOneTime)
             return null;
 
-        var times = new ScheduledTimes(state, _account);
+        var times = new ScheduledTimes(state, _view);
         var found = times.Find(command.ScheduledMs);
         var timeMs = found <= command.NowMs ? found.Value : command.ScheduledMs;
         var isUnknown = found != timeMs && !times.IsOfSchedule(timeMs);
@@ -139,7 +139,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         if (request.Intent.IsDryRun)
         {
             command.PlannedMs = command.NowMs;
-            while (_account.Runs.Exists(run => run.ScheduledMs == command.PlannedMs))
+            while (_view.Runs.Exists(run => run.ScheduledMs == command.PlannedMs))
                 command.PlannedMs--;
         }
         else if (request.Intent.Plan.ItemsOf(task.Id) is [{ Sequence: 0 } planned])
@@ -159,7 +159,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         if (request.RepeatsLatest)
         {
             var sequence = request.Intent.Plan.ItemsOf(task.Id) is [{ Sequence: not 0 } planned] ? planned.Sequence
-                : command.ScheduledMs != 0 ? _account.At(command.ScheduledMs).Latest?.Sequence
+                : command.ScheduledMs != 0 ? _view.At(command.ScheduledMs).Latest?.Sequence
                 : FindLatestFailure()?.Sequence;
             if (sequence is null)
                 return new(ApiCode.NoSuchTask, WhyNothingToRepeat(), ApiReason.RunNotFound);
@@ -170,11 +170,11 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         }
 
         if (RunId.Parse(command.Again) is { } run && run.Task == task.Id)
-            _repeated = _account.Runs.Find(one => one.Sequence == run.Sequence);
+            _repeated = _view.Runs.Find(one => one.Sequence == run.Sequence);
         return null;
     }
 
-    private FinishedRun? FindLatestFailure() => _account.Unsettled.Select(Repair.For).OfType<Repair.Retry>()
+    private FinishedRun? FindLatestFailure() => _view.Unsettled.Select(Repair.For).OfType<Repair.Retry>()
         .Select(static retry => retry.Run)
         .Where(run => run.Status == RunStatus.Failed || run.Sequence == task.OpenFailure?.Sequence)
         .MaxBy(static run => run.EndMs);
@@ -183,7 +183,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
         ? ActionRefusals.NoFailureToRepeat
         : ActionRefusals.NoRunToRepeat(
             DebtCauses.Format(command.ScheduledMs, state.Tasks.ZoneOf(task) ?? Zone.Utc),
-            _account.At(command.ScheduledMs).Status == TimeStatus.Succeeded);
+            _view.At(command.ScheduledMs).Status == TimeStatus.Succeeded);
 
     private void AddCautions(RepairVerdict verdict)
     {
@@ -194,14 +194,14 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
             Cautions.AddOfRepetition(_repeated, isFound: request is { RepeatsLatest: true, ScheduledMs: 0 });
         else if (command.ScheduledMs == 0)
             Cautions.AddOfRunNow(hasOwnBody: !command.Body.IsEmpty);
-        else if (_account.At(command.ScheduledMs).Status == TimeStatus.Dismissed)
+        else if (_view.At(command.ScheduledMs).Status == TimeStatus.Dismissed)
             Cautions.Confirm.Add(Confirmations.Dismissed);
     }
 
     /// <summary>Says what the log would answer. A call whose run exists starts nothing, so it needs no plan.</summary>
     private ApiError? AskLog()
     {
-        switch (state.Tasks.ManualRuns.Of(_account, command))
+        switch (state.Tasks.ManualRuns.Of(_view, command))
         {
             case ManualRunVerdict.Refused refused:
                 return state.ErrorOf(refused.Code, request.Key);
@@ -220,7 +220,7 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
     private ApiError? RefuseExtra()
     {
         var dueMs = Math.Max(task.NextDueMs, task.QueuedDueMs);
-        if (!_account.IsOneTime || dueMs == 0 || request.AllowsExtra || !command.Body.IsEmpty)
+        if (!_view.IsOneTime || dueMs == 0 || request.AllowsExtra || !command.Body.IsEmpty)
             return null;
 
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());

@@ -1,7 +1,7 @@
 using XCron.Daemon.Planning;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -10,8 +10,8 @@ namespace XCron.Daemon.Api.Operations.Runs;
 internal static class PausedTimes
 {
     /// <summary>Those that are not dismissed, oldest first. There can be millions.</summary>
-    public static IEnumerable<TimeAccount> Of(StateAccess state, TaskAccount account) => AreHeld(state, account.Task)
-        ? new ScheduledTimes(state, account).Waiting().Select(account.At).Where(static time => time.IsUnsettled)
+    public static IEnumerable<TimeView> Of(StateAccess state, TaskRunsView view) => AreHeld(state, view.Task)
+        ? new ScheduledTimes(state, view).Waiting().Select(view.At).Where(static time => time.IsUnsettled)
         : [];
 
     /// <summary>

@@ -3,8 +3,8 @@ using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -18,9 +18,9 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
 {
     /// <inheritdoc cref="RepairCheck.Of"/>
     public RepairVerdict Of(
-        RepairCheck check, TimeAccount time, RepairAsk ask, int opening = 0, Predicate<RunAccount>? isMeant = null)
+        RepairCheck check, TimeView time, RepairAsk ask, int opening = 0, Predicate<RunView>? isMeant = null)
     {
-        var task = check.Account.Task;
+        var task = check.View.Task;
         var verdict = check.Of(time, ask, opening, isMeant);
         if (verdict.Code != ResultCode.Ok)
             return verdict with { Error = state.ErrorOf(verdict.Code, new TaskKey(task.Id, null)) };

@@ -7,8 +7,8 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
@@ -82,36 +82,36 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
 
         var check = state.CheckOf(task);
         var gate = new RepairGate(state, budget, caller.Role);
-        var account = check.Account;
+        var view = check.View;
         if (request.IsAll)
-            return await RepairAllAsync(request, gate, account);
+            return await RepairAllAsync(request, gate, view);
 
         if (request.Run is { } run)
         {
             // The run had its own body, but the task no longer keeps a body for that time. A retry would send the
             // task's body instead.
-            var runWithBody = account.FindRun(run.Sequence) is { HasOwnBody: true } found ? found : null;
-            if (runWithBody is not null && !account.At(runWithBody.ScheduledMs).HasOwnBody)
+            var runWithBody = view.FindRun(run.Sequence) is { HasOwnBody: true } found ? found : null;
+            if (runWithBody is not null && !view.At(runWithBody.ScheduledMs).HasOwnBody)
                 return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
-            return account.OfRun(run.Sequence) is { } ofRun
+            return view.OfRun(run.Sequence) is { } ofRun
                 ? await RepairAsync(request, gate, check, ofRun)
                 : state.ErrorOf(ResultCode.NothingToRetry, request.Key)!;
         }
 
         // If Monday ran at 06:00 and the schedule now says 07:00, a request for Monday 07:00 means the run of 06:00.
-        var times = new ScheduledTimes(state, account);
+        var times = new ScheduledTimes(state, view);
         return times.Find(request.TimeMs) is { } timeMs
-            ? await RepairAsync(request, gate, check, account.At(times.OfSameDay(timeMs)))
+            ? await RepairAsync(request, gate, check, view.At(times.OfSameDay(timeMs)))
             : times.NoSuchTime(request.TimeMs);
     }
 
     private async Task<ApiResult<ChangeResponse>> RepairAsync(
-        Request request, RepairGate gate, RepairCheck check, TimeAccount time)
+        Request request, RepairGate gate, RepairCheck check, TimeView time)
     {
         // A plan that needed no confirmation was for an unsettled time, and the log checks that it still is.
         var plan = request.Intent.Plan;
         var unlessSettled = request.UnlessSettled || plan is { IsWhole: true, Confirmed: [] };
-        var task = check.Account.Task;
+        var task = check.View.Task;
 
         // If the time has had a further run or attempt since the plan, the call is a repeat and starts nothing.
         var verdict = gate.Of(
@@ -170,7 +170,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
     }
 
     /// <summary>A warning about a time that needs a success is no reason to stop a script.</summary>
-    private static string[] ConfirmationsOf(TimeAccount time, RepairVerdict verdict)
+    private static string[] ConfirmationsOf(TimeView time, RepairVerdict verdict)
     {
         if (time.IsUnsettled || verdict.Warnings.Count == 0)
             return [];
@@ -181,7 +181,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
     /// Opens as many runs as the task has room for. The response has the first time that got no room, at which the
     /// client's next call begins.
     /// </summary>
-    private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskAccount account)
+    private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskRunsView view)
     {
         var planner = new BulkPlanner(state, request.Intent)
         {
@@ -189,9 +189,9 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
             WaitsForRoom = false,
         };
         var tally = planner.Tally;
-        var times = BulkRetries.Find(state, account).Where(time => time.ScheduledMs >= request.TimeMs).ToList();
+        var times = BulkRetries.Find(state, view).Where(time => time.ScheduledMs >= request.TimeMs).ToList();
         tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(BulkRetries.IsHeld));
-        if (await planner.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default) is { } error)
+        if (await planner.RunAsync(times.Select(time => BulkRetries.ItemOf(view, time)), default) is { } error)
             return error;
         if (tally.FirstRefusal is { } refusal)
             return planner.AfterEarlierWrites(refusal);
@@ -201,8 +201,8 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
             tally.LeftOut, static left => left.Reason is not (LeftOutRuns.NoRoom or LeftOutRuns.Backoff));
         return new ChangeResponse
         {
-            TaskId = account.Task.Id.ToString(),
-            Running = tally.Runs > 0 || !account.Task.Runs.IsEmpty,
+            TaskId = view.Task.Id.ToString(),
+            Running = tally.Runs > 0 || !view.Task.Runs.IsEmpty,
             Started = (int)tally.Runs,
             Remaining = (int)tally.CountOf(RepairOutcome.NoRoom),
             LeftOut = (int)leftOut.Sum(static left => left.Count),
@@ -228,7 +228,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
         public bool IsAll;
 
         /// <summary>False if the caller has seen an earlier run or attempt than this one.</summary>
-        public bool Means(RunAccount latest) =>
+        public bool Means(RunView latest) =>
             (Run?.Sequence ?? latest.Sequence) == latest.Sequence && (Attempt == 0 || Attempt == latest.Attempt);
     }
 }

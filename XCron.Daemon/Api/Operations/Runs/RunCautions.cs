@@ -3,10 +3,10 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -17,11 +17,11 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// Collects what a person should know before runTask starts a run. A warning is about what is probably meant. Where
 /// the work would probably be done twice, the dry run also asks for a confirmation.
 /// </summary>
-internal sealed class RunCautions(StateAccess state, TaskAccount account)
+internal sealed class RunCautions(StateAccess state, TaskRunsView view)
 {
     private const int MaxNamed = 10;
 
-    private readonly TaskRecord _task = account.Task;
+    private readonly TaskRecord _task = view.Task;
 
     public List<Wording> Warnings { get; } = [];
 
@@ -35,7 +35,7 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
     public void AddOfRunNow(bool hasOwnBody)
     {
         var failed = _task.OpenFailure ?? (_task.LastRun is { Status: RunStatus.Failed } last ? last : null);
-        if (failed is { IsDismissed: false } && account.NextRepair is { } time)
+        if (failed is { IsDismissed: false } && view.NextRepair is { } time)
             Warnings.Add(RunWarnings.RetriesNothing(Format(time.ScheduledMs), hasOwnBody, Target));
     }
 
@@ -61,11 +61,11 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
     }
 
     /// <param name="isFound">Whether xcron has chosen the run, because the request names no run and no time.</param>
-    public void AddOfRepetition(RunAccount run, bool isFound)
+    public void AddOfRepetition(RunView run, bool isFound)
     {
         if (run.Ended is { Status: RunStatus.Ok })
             Ask(Confirmations.Succeeded, RunWarnings.HasSucceeded);
-        else if (account.At(run.ScheduledMs).Status == TimeStatus.Dismissed)
+        else if (view.At(run.ScheduledMs).Status == TimeStatus.Dismissed)
             Ask(Confirmations.Dismissed, RunWarnings.WasDismissed);
         else if (run.Work >= Work.Failed)
             Warnings.Add(RunWarnings.NewId);
@@ -85,7 +85,7 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
         if (definition.IsSentAtMostOnce)
             return RunEffects.OneAttempt;
 
-        var endsAtNextRun = !account.IsOneTime
+        var endsAtNextRun = !view.IsOneTime
             && _task is { NextDueMs: not 0, Phase: TaskPhase.Scheduled, Ordering.RetriesPastNextTime: false };
         if (definition.RetryForMs == 0)
             return RunEffects.Attempts(definition.MaxAttempts, endsAtNextRun);
@@ -98,7 +98,7 @@ internal sealed class RunCautions(StateAccess state, TaskAccount account)
     public Wording[] OfFollowers(long firstMs, long lastMs)
     {
         var done = _task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
-            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new RecordAccount(one).Remembers(lastMs))
+            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new RecordRunsView(one).Remembers(lastMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
         if (done.Count == 0)
             return [];

@@ -6,10 +6,10 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -70,7 +70,7 @@ internal sealed class RunFailedOperation(
         using var progress = calls.Begin(caller);
         var items = RunsByTask(request, progress, () => isComplete = false)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))
-            .Select(static run => new BulkItem(run.Task, run.ScheduledMs, new RunAccount(null, run.Ended)));
+            .Select(static run => new BulkItem(run.Task, run.ScheduledMs, new RunView(null, run.Ended)));
         if (await planner.RunAsync(items, caller.Aborted) is { } error)
             return error;
 
@@ -110,7 +110,7 @@ internal sealed class RunFailedOperation(
             if (new TaskFrame(scan.Frame).FailCount == 0 || !filter.MatchesSet(new TaskFrame(scan.Frame).Definition))
                 continue;
             var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
-            var own = from run in state.AccountOf(task).Runs where !run.IsOpen select TaskRun.Of(task, run.Ended!);
+            var own = from run in state.ViewOf(task).Runs where !run.IsOpen select TaskRun.Of(task, run.Ended!);
             TaskRun[] known = recent.Remove(task.Id, out var runs)
                 ? [.. runs.UnionBy(own, static run => run.Cursor.Sequence)]
                 : [.. own];
@@ -144,7 +144,7 @@ internal sealed class RunFailedOperation(
     /// <param name="opening">How many runs of the task the planner is opening just now.</param>
     private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, BulkItem item, int opening)
     {
-        if (check.Account.OfRun(item.Seen!.Sequence) is not { } time)
+        if (check.View.OfRun(item.Seen!.Sequence) is not { } time)
             return Refusal(ResultCode.UnknownRun);
 
         var hasLostItsBody = item.Seen.HasOwnBody && time is not { HasOwnBody: true, IsBodyForgotten: false };

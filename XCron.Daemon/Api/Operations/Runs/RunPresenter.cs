@@ -2,9 +2,9 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
@@ -12,7 +12,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
 /// Turns a run that is open, has ended or is still to come into its form in the API. The parameter <c>only</c> is the
-/// task's account if the call is about one task, and otherwise null. Only such calls show the logs of workers.
+/// task's view if the call is about one task, and otherwise null. Only such calls show the logs of workers.
 /// </summary>
 internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
 {
@@ -21,7 +21,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     public const string Due = "due";
 
     /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
-    public TaskRunResponse Of(TaskRun run, TaskAccount? only = null, IEnumerable<FinishedRun>? attempts = null)
+    public TaskRunResponse Of(TaskRun run, TaskRunsView? only = null, IEnumerable<FinishedRun>? attempts = null)
     {
         var shown = run switch
         {
@@ -50,7 +50,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
         };
     }
 
-    public RunResponse Of(TaskId task, string name, FinishedRun run, TaskAccount? only = null) => Link(name, new()
+    public RunResponse Of(TaskId task, string name, FinishedRun run, TaskRunsView? only = null) => Link(name, new()
     {
         // Skipped due times had no run, so they have no id.
         RunId = run.Sequence == 0 ? null : RunId.Format(task, run.Sequence),
@@ -109,7 +109,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     };
 
     /// <summary>A run in progress, with the result of its last failed attempt if there is one.</summary>
-    public RunResponse Of(TaskId task, string name, OpenRun run, TaskAccount? only)
+    public RunResponse Of(TaskId task, string name, OpenRun run, TaskRunsView? only)
     {
         var last = run.LastAttempt;
         var isBetweenAttempts = !run.IsUnderWay;
@@ -144,7 +144,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
         });
     }
 
-    private static string? LogOf(string log, long sequence, TaskAccount? only) =>
+    private static string? LogOf(string log, long sequence, TaskRunsView? only) =>
         only is null ? null : ResponseValue.OrNull(log.Length > 0 ? log : only.KeptLogOf(sequence));
 
     private RunResponse Link(string name, RunResponse run) =>

@@ -2,10 +2,10 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -13,10 +13,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
-/// Says which scheduled times a task has: those that its account names, and those of its schedule or its chain. A run
+/// Says which scheduled times a task has: those that its view names, and those of its schedule or its chain. A run
 /// for any other time would have an id that the service has never seen.
 /// </summary>
-internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
+internal sealed class ScheduledTimes(StateAccess state, TaskRunsView view)
 {
     private const int SecondMs = 1000;
 
@@ -26,12 +26,12 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
 
     /// <summary>The tasks before this task in its chain that the caller may see, the nearest first.</summary>
     private IEnumerable<TaskRecord> Predecessors =>
-        state.Tasks.Order.WithPredecessors(account.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
+        state.Tasks.Order.WithPredecessors(view.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
 
     /// <summary>The first task of the chain, which has the schedule.</summary>
-    private TaskRecord FirstOfChain => Predecessors.LastOrDefault() ?? account.Task;
+    private TaskRecord FirstOfChain => Predecessors.LastOrDefault() ?? view.Task;
 
-    private IEnumerable<long> TimesOfChain => Predecessors.SelectMany(task => state.AccountOf(task).Times);
+    private IEnumerable<long> TimesOfChain => Predecessors.SelectMany(task => state.ViewOf(task).Times);
 
     /// <summary>
     /// Returns the time that a person means, or null if there is none or several. Lists for people show whole seconds,
@@ -41,8 +41,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     {
         // A whole second stands for all its milliseconds. The first source with a match decides.
         var lastMs = givenMs % SecondMs == 0 ? givenMs + SecondMs - 1 : givenMs;
-        var settled = account.Task.Settled?.Between(givenMs, lastMs) ?? [];
-        IEnumerable<long>[] sources = [account.Times.Concat(settled), Around(givenMs), TimesOfChain];
+        var settled = view.Task.Settled?.Between(givenMs, lastMs) ?? [];
+        IEnumerable<long>[] sources = [view.Times.Concat(settled), Around(givenMs), TimesOfChain];
         foreach (var times in sources)
         {
             var found = times.Where(timeMs => givenMs <= timeMs && timeMs <= lastMs).Distinct().ToList();
@@ -61,7 +61,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// </summary>
     public long OfSameDay(long timeMs)
     {
-        var task = account.Task;
+        var task = view.Task;
         var first = FirstOfChain;
         if (!SettledRules.AreKeptBy(task) || !IsOfSchedule(timeMs) || BusinessDays.ZoneOf(first) is not { } zone)
             return timeMs;
@@ -85,7 +85,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// <summary>The end of a sentence that names the two nearest times, if there are any.</summary>
     public Wording NearestTo(long givenMs)
     {
-        var nearest = account.Times.Concat(Around(givenMs)).Concat(TimesOfChain).Distinct()
+        var nearest = view.Times.Concat(Around(givenMs)).Concat(TimesOfChain).Distinct()
             .OrderBy(timeMs => Math.Abs(timeMs - givenMs)).Take(2).Order().Select(Show).ToList();
         return nearest.Count == 0
             ? Wording.None
@@ -94,16 +94,16 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
 
     /// <summary>
     /// Lists the times within a row of skipped times, which stores only the first, the last and their number. The list
-    /// has the times that the account knows, and the latest 1,000 of the schedule if that still fits the row.
+    /// has the times that the view knows, and the latest 1,000 of the schedule if that still fits the row.
     /// </summary>
     public IEnumerable<long> Within(FinishedRun row)
     {
         var firstMs = row.ScheduledMs;
         var lastMs = row.LastScheduledMs;
         yield return firstMs;
-        foreach (var timeMs in account.Times.Where(timeMs => firstMs < timeMs && timeMs <= lastMs))
+        foreach (var timeMs in view.Times.Where(timeMs => firstMs < timeMs && timeMs <= lastMs))
             yield return timeMs;
-        if (account.Task.IsWatched || account.Task.IsFollower || FindSchedule() is not { } due)
+        if (view.Task.IsWatched || view.Task.IsFollower || FindSchedule() is not { } due)
             yield break;
 
         // The schedule may have changed since the skip. It fits if it has the row's first time, and as many times as
@@ -123,18 +123,18 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     {
         var due = FindSchedule();
         var nowMs = state.NowMs;
-        for (var timeMs = account.Task.NextDueMs; timeMs != 0 && timeMs <= nowMs; timeMs = due?.NextAfter(timeMs) ?? 0)
+        for (var timeMs = view.Task.NextDueMs; timeMs != 0 && timeMs <= nowMs; timeMs = due?.NextAfter(timeMs) ?? 0)
             yield return timeMs;
     }
 
     private string Show(long timeMs) =>
-        $"{UnixTime.Format(timeMs)} ({DebtCauses.Format(timeMs, state.Tasks.ZoneOf(account.Task) ?? Zone.Utc)})";
+        $"{UnixTime.Format(timeMs)} ({DebtCauses.Format(timeMs, state.Tasks.ZoneOf(view.Task) ?? Zone.Utc)})";
 
     /// <summary>The last due time before a time, the first due time from it on, and the next due time.</summary>
     private IEnumerable<long> Around(long timeMs)
     {
         if (FindSchedule() is not { } due)
-            return account.Task.NextDueMs == 0 ? [] : [account.Task.NextDueMs];
+            return view.Task.NextDueMs == 0 ? [] : [view.Task.NextDueMs];
 
         // After a change of the hour, the schedule may not have the next due time.
         var nextMs = FirstOfChain.NextDueMs;

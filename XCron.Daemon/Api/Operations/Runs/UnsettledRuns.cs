@@ -1,9 +1,9 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
@@ -26,7 +26,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     /// <summary>Returns one row more than the page needs, if there is one.</summary>
     public List<(RunCursor Cursor, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
     {
-        var found = new FirstFew<(TaskAccount Account, long TimeMs), RunCursor>(request.Limit + 1);
+        var found = new FirstFew<(TaskRunsView View, long TimeMs), RunCursor>(request.Limit + 1);
         var isOutstanding = request.Status == Outstanding;
         var isWaiting = request.Status == RunPresenter.Waiting;
 
@@ -44,25 +44,25 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             if (task is null || !TaskRun.Due(task, 0).IsOfTaskIn(request))
                 continue;
 
-            var account = state.AccountOf(task);
-            var times = isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(state, account, isWaiting);
+            var view = state.ViewOf(task);
+            var times = isOutstanding ? view.Outstanding.Select(TimeOf) : UnsettledOf(state, view, isWaiting);
             foreach (var timeMs in times)
             {
                 // A full ledger only counts its older debts, and its first row stands for all of them. That row matches
                 // if since and until include any part of their span, so its lastMs is the end of that span. Every other
                 // row is later than that, and its lastMs is its own time.
-                var lastMs = Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0);
+                var lastMs = Math.Max(timeMs, isOutstanding ? view.OlderDebts.UntilMs : 0);
                 var cursor = RunCursor.OfDue(timeMs, id);
                 if (request.Covers(timeMs, lastMs, cursor))
-                    found.Add((account, timeMs), cursor);
+                    found.Add((view, timeMs), cursor);
             }
         }
 
         return found.Take().ConvertAll(one =>
         {
-            var row = RowOf(one.Account, one.Account.At(one.TimeMs), isOnlyTask: request.Record is not null);
+            var row = RowOf(one.View, one.View.At(one.TimeMs), isOnlyTask: request.Record is not null);
             row = isWaiting ? row with { Status = RunPresenter.Waiting } : row;
-            return (RunCursor.OfDue(one.TimeMs, one.Account.Task.Id), row);
+            return (RunCursor.OfDue(one.TimeMs, one.View.Task.Id), row);
         });
 
         static long TimeOf(Debt debt) => debt.ScheduledMs;
@@ -72,19 +72,19 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     /// For a task without a ledger. False if the list lacks some of the skipped times in the task's history, because
     /// they are too many or the schedule has changed.
     /// </summary>
-    public bool ListsAllSkipped(ListRunsOperation.Request request, TaskAccount account)
+    public bool ListsAllSkipped(ListRunsOperation.Request request, TaskRunsView view)
     {
-        var times = new ScheduledTimes(state, account);
+        var times = new ScheduledTimes(state, view);
         var room = MaxUnnamed;
-        foreach (var skips in account.Skips.Where(HasUnnamedTimes))
+        foreach (var skips in view.Skips.Where(HasUnnamedTimes))
         {
             var listed = times.Within(skips).Take(room).ToList();
             room -= listed.Count;
-            if (skips.IsDismissed || account.Task.IsFollower)
+            if (skips.IsDismissed || view.Task.IsFollower)
                 continue;
 
             var lacksTimes = listed.Distinct().Count() < skips.Missed;
-            var cursor = RunCursor.OfDue(skips.LastScheduledMs, account.Task.Id);
+            var cursor = RunCursor.OfDue(skips.LastScheduledMs, view.Task.Id);
             if (lacksTimes && request.Covers(skips.ScheduledMs, skips.LastScheduledMs, cursor))
                 return false;
         }
@@ -93,15 +93,15 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     }
 
     /// <summary>The times of a task that are not done, in no order.</summary>
-    public static IEnumerable<long> UnsettledOf(StateAccess state, TaskAccount account, bool onlyWaiting = false)
+    public static IEnumerable<long> UnsettledOf(StateAccess state, TaskRunsView view, bool onlyWaiting = false)
     {
-        var times = new ScheduledTimes(state, account);
+        var times = new ScheduledTimes(state, view);
         var hasBacklog =
-            account.Task.Ordering.WaitsForEarlierTimes || (onlyWaiting && account.Task.Phase == TaskPhase.Paused);
+            view.Task.Ordering.WaitsForEarlierTimes || (onlyWaiting && view.Task.Phase == TaskPhase.Paused);
         var backlog = hasBacklog ? times.Waiting() : [];
-        var skipped = account.Skips.Where(HasUnnamedTimes).SelectMany(times.Within);
-        var computed = backlog.Concat(skipped).Take(MaxUnnamed).Select(account.At);
-        return computed.Where(static time => time.IsUnsettled).Concat(account.Unsettled)
+        var skipped = view.Skips.Where(HasUnnamedTimes).SelectMany(times.Within);
+        var computed = backlog.Concat(skipped).Take(MaxUnnamed).Select(view.At);
+        return computed.Where(static time => time.IsUnsettled).Concat(view.Unsettled)
             .Where(time => !onlyWaiting || time is { Status: TimeStatus.Coming } or { Latest.Open.IsWaiting: true })
             .Select(static time => time.ScheduledMs).Distinct();
     }
@@ -112,12 +112,12 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     /// </summary>
     private static bool HasUnnamedTimes(FinishedRun skips) => skips.Missed > 2;
 
-    private TaskRunResponse RowOf(TaskAccount account, TimeAccount time, bool isOnlyTask)
+    private TaskRunResponse RowOf(TaskRunsView view, TimeView time, bool isOnlyTask)
     {
-        var task = account.Task;
-        var older = account.OlderDebts;
+        var task = view.Task;
+        var older = view.OlderDebts;
         var isOlder = time.Debt is not null && time.ScheduledMs <= older.UntilMs;
-        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? account : null), account, time) with
+        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? view : null), view, time) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
             Missed = isOlder ? older.Count : 0,

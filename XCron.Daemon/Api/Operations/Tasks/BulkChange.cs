@@ -5,11 +5,11 @@ using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
@@ -56,7 +56,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     {
         var planner = new BulkPlanner(state, request.Intent, audit)
         {
-            Judge = (check, item, _) => Judge(check.Account.Task, isFirstLook: item.Found is not null),
+            Judge = (check, item, _) => Judge(check.View.Task, isFirstLook: item.Found is not null),
             Planned = NoteDeletedDependent,
             RefuseWrite = count => UntilMs == 0 ? null : budget.RefuseGrowth(count * TaskGrowth.PauseEnd),
         };
@@ -215,7 +215,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             return new(RepairOutcome.Refused) { Error = state.ErrorOf(code, new TaskKey(task.Id, null)) };
 
         if (task.IsWatched)
-            _debtsToEnd[task.Id] = new RecordAccount(task).DebtCount;
+            _debtsToEnd[task.Id] = new RecordRunsView(task).DebtCount;
         return Change(new() { Delete = new() { TaskId = task.Id.Value } });
     }
 

@@ -3,9 +3,9 @@ using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -63,10 +63,10 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return new(_tally.ResponseOf(request.Intent, _matched) with { Unknown = unknown }, error, planner.Draft);
     }
 
-    private static bool NeedsRepair(TaskAccount account) =>
-        account.Task.HasFailed || account.OutstandingCount > 0 || account.Task.Unresolved is { LastNoticedMs: not 0 };
+    private static bool NeedsRepair(TaskRunsView view) =>
+        view.Task.HasFailed || view.OutstandingCount > 0 || view.Task.Unresolved is { LastNoticedMs: not 0 };
 
-    private static bool IsRetrying(TimeAccount time) => time.Latest?.Open is { LastAttempt: not null };
+    private static bool IsRetrying(TimeView time) => time.Latest?.Open is { LastAttempt: not null };
 
     /// <summary>Counts the matching one-time tasks that never failed. Named tasks are read with the others.</summary>
     private long CountHealthy()
@@ -145,37 +145,37 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private IEnumerable<BulkItem> ItemsOf(TaskRecord task)
     {
-        var account = state.AccountOf(task);
+        var view = state.ViewOf(task);
         if (Retries)
-            return FindRetries(account).Select(time => BulkRetries.ItemOf(account, time));
+            return FindRetries(view).Select(time => BulkRetries.ItemOf(view, time));
 
-        var times = request.Runs is not null ? NamedTimesOf(account).Where(static time => time.IsUnsettled)
-            : account.IsOneTime ? FindOneTimeDismissal(account)
-            : FindPeriodicDismissals(account).Take(1);
-        return times.Select(time => BulkRetries.ItemOf(account, time) with { NeedsRoom = false });
+        var times = request.Runs is not null ? NamedTimesOf(view).Where(static time => time.IsUnsettled)
+            : view.IsOneTime ? FindOneTimeDismissal(view)
+            : FindPeriodicDismissals(view).Take(1);
+        return times.Select(time => BulkRetries.ItemOf(view, time) with { NeedsRoom = false });
     }
 
     /// <summary>A time that has had no run is named by the id that its run would get.</summary>
-    private IEnumerable<TimeAccount> NamedTimesOf(TaskAccount account) => request.Runs![account.Task.Id]
-        .Select(sequence => account.OfRun(sequence) ?? account.At(sequence))
+    private IEnumerable<TimeView> NamedTimesOf(TaskRunsView view) => request.Runs![view.Task.Id]
+        .Select(sequence => view.OfRun(sequence) ?? view.At(sequence))
         .DistinctBy(static time => time.ScheduledMs).OrderBy(static time => time.ScheduledMs);
 
     /// <summary>
     /// An hourly task can have failed at 9:00 and succeeded at 10:00, so that it is not failing. A call reaches
     /// such an old failure only if it names the task or the run.
     /// </summary>
-    private List<TimeAccount> FindRetries(TaskAccount account)
+    private List<TimeView> FindRetries(TaskRunsView view)
     {
-        var task = account.Task;
-        if (account.IsOneTime && task.LastRun is { IsDismissed: true } && task.Runs.IsEmpty)
+        var task = view.Task;
+        if (view.IsOneTime && task.LastRun is { IsDismissed: true } && task.Runs.IsEmpty)
             _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
 
         // A run that has expired would come late, so only a request for that state reaches it.
-        if (account.IsOneTime && task is { Phase: TaskPhase.Expired, LastRun.IsDismissed: false }
+        if (view.IsOneTime && task is { Phase: TaskPhase.Expired, LastRun.IsDismissed: false }
             && request.Runs is null)
         {
             if (AsksForExpired)
-                return [.. account.Unsettled.Take(1)];
+                return [.. view.Unsettled.Take(1)];
             _tally.LeaveOut(LeftOutRuns.Expired, 1);
             return [];
         }
@@ -184,13 +184,13 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         // counted by its dry run.
         var isCounted = request.Plan.Has(task.Id);
         var isNamed = request.Only is not null && task.Phase != TaskPhase.Expired && !isCounted;
-        var reachesAll = !AsksForRetrying && (NeedsRepair(account) || isNamed);
+        var reachesAll = !AsksForRetrying && (NeedsRepair(view) || isNamed);
         if (!reachesAll && !isCounted && task.Runs.IsEmpty)
             return [];
 
         var named =
-            request.Runs is null ? null : NamedTimesOf(account).Select(static time => time.ScheduledMs).ToHashSet();
-        var times = BulkRetries.Find(state, account)
+            request.Runs is null ? null : NamedTimesOf(view).Select(static time => time.ScheduledMs).ToHashSet();
+        var times = BulkRetries.Find(state, view)
             .Where(time => named?.Contains(time.ScheduledMs) != false)
             .Where(time => reachesAll || IsRetrying(time) || request.Plan.Has(task.Id, time)).ToList();
         _tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(BulkRetries.IsHeld));
@@ -198,25 +198,25 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     }
 
     /// <summary>A dismissal cannot be undone, so the request must say with until which times it means.</summary>
-    private IEnumerable<TimeAccount> FindPeriodicDismissals(TaskAccount account)
+    private IEnumerable<TimeView> FindPeriodicDismissals(TaskRunsView view)
     {
-        var isMeant = NeedsRepair(account) || AsksForRetrying || request.Plan.Has(account.Task.Id);
-        var paused = PausedTimes.Of(state, account).TakeWhile(time => time.ScheduledMs <= _untilMs);
+        var isMeant = NeedsRepair(view) || AsksForRetrying || request.Plan.Has(view.Task.Id);
+        var paused = PausedTimes.Of(state, view).TakeWhile(time => time.ScheduledMs <= _untilMs);
         if (!isMeant)
             return paused;
 
         // Without until, no time passes the filter below, so the task is only counted as left out.
         if (_untilMs == 0)
             _tally.LeaveOut(LeftOutRuns.Periodic, 1);
-        return account.Unsettled.Where(time => time.ScheduledMs <= _untilMs).Concat(paused);
+        return view.Unsettled.Where(time => time.ScheduledMs <= _untilMs).Concat(paused);
     }
 
     /// <summary>A dismissal cannot be undone, so a retrying or expired task needs a request for that state.</summary>
-    private TimeAccount[] FindOneTimeDismissal(TaskAccount account)
+    private TimeView[] FindOneTimeDismissal(TaskRunsView view)
     {
-        var task = account.Task;
+        var task = view.Task;
         var isMeantExpiry = task.Phase == TaskPhase.Expired && (AsksForExpired || request.Only is not null);
-        var found = account.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time) || isMeantExpiry);
+        var found = view.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time) || isMeantExpiry);
         if (found is null || (_untilMs != 0 && found.ScheduledMs > _untilMs))
             return [];
 
@@ -237,15 +237,15 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     /// <param name="opening">How many runs of the task the planner is opening just now.</param>
     private RepairVerdict Judge(RepairCheck check, BulkItem item, int opening) => Retries
         ? BulkRetries.Judge(gate, Ask, check, item, opening)
-        : JudgeDismissal(check.Account, item);
+        : JudgeDismissal(check.View, item);
 
     /// <summary>The item of a periodic task stands for all its times up to until, unless run_ids names each.</summary>
-    private RepairVerdict JudgeDismissal(TaskAccount account, BulkItem item)
+    private RepairVerdict JudgeDismissal(TaskRunsView view, BulkItem item)
     {
         // One time is dismissed only if its run is still the one that the call has found. If somebody has retried or
         // dismissed it since, there is nothing to do.
-        var isOne = account.IsOneTime || request.Runs is not null;
-        var isAsSeen = account.At(item.TimeMs) is { IsUnsettled: true } time
+        var isOne = view.IsOneTime || request.Runs is not null;
+        var isAsSeen = view.At(item.TimeMs) is { IsUnsettled: true } time
             && (time.Latest is { } run ? item.Means(run) : item.Seen is null);
         if (isOne && !isAsSeen)
             return new(RepairOutcome.Settled);
@@ -253,7 +253,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         var wish = isOne
             ? new DismissalWish(ScheduledMs: item.TimeMs, UntilMs: 0)
             : new DismissalWish(ScheduledMs: 0, UntilMs: _untilMs);
-        var plan = new DismissalPlan(state, settings, account.Task, wish);
+        var plan = new DismissalPlan(state, settings, view.Task, wish);
         if (plan.Error is { } error)
             return new(RepairOutcome.Refused) { Error = error };
 

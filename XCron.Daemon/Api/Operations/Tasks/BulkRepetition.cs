@@ -2,10 +2,10 @@ using XCron.Daemon.Api.Operations.Plans;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Repairs;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -57,23 +57,23 @@ internal sealed class BulkRepetition(StateAccess state, RepairGate gate, BulkReq
 
     private List<BulkItem> ItemsOf(TaskRecord task)
     {
-        var account = state.AccountOf(task);
-        if (!account.IsOneTime && account.ForgottenUntilMs >= request.SinceMs)
+        var view = state.ViewOf(task);
+        if (!view.IsOneTime && view.ForgottenUntilMs >= request.SinceMs)
             _tally.LeaveOut(LeftOutRuns.Forgotten, 1);
 
-        var times = account.Times.Where(timeMs => request.SinceMs <= timeMs && timeMs <= _untilMs).Select(account.At)
+        var times = view.Times.Where(timeMs => request.SinceMs <= timeMs && timeMs <= _untilMs).Select(view.At)
             .DistinctBy(static time => time.ScheduledMs)
             .Where(time => time.Latest?.Ended?.Status is RunStatus.Ok or RunStatus.Failed && !IsRepeatedByPlan(time))
             .ToList();
         _tally.LeaveOut(LeftOutRuns.Dismissed, times.RemoveAll(static time => time.Status == TimeStatus.Dismissed));
         _tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(_ => task.IsPausedOnPurpose));
         if (times is [{ ScheduledMs: var firstMs }, ..])
-            _tally.Warnings.Add(new RunCautions(state, account).OfFollowers(firstMs, times[^1].ScheduledMs));
+            _tally.Warnings.Add(new RunCautions(state, view).OfFollowers(firstMs, times[^1].ScheduledMs));
         times.ForEach(time => Count(time.Latest!.Ended!));
-        return times.ConvertAll(time => BulkRetries.ItemOf(account, time));
+        return times.ConvertAll(time => BulkRetries.ItemOf(view, time));
 
         // The same call has been sent before.
-        bool IsRepeatedByPlan(TimeAccount time) =>
+        bool IsRepeatedByPlan(TimeView time) =>
             request.Plan.HasTime(task.Id, time.ScheduledMs) && !request.Plan.Has(task.Id, time);
     }
 

@@ -3,11 +3,11 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -34,7 +34,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
         var steps = state.Order.OpenUpTo(task);
         long[] owed =
         [
-            .. steps.SelectMany(static step => new RecordAccount(step).Debts)
+            .. steps.SelectMany(static step => new RecordRunsView(step).Debts)
                 .Where(static debt => debt.State != DebtState.Dismissed).Select(static debt => debt.ScheduledMs),
         ];
 

@@ -2,13 +2,13 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -183,7 +183,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     /// </summary>
     private ApiError? KeepPassed(UpdateTask update, TaskRecord oldTask, DueTimes due, long passedMs, Zone zone)
     {
-        var usedMs = Math.Max(new RecordAccount(record).PassedDueMs, update.Skipped?.LastMs ?? 0);
+        var usedMs = Math.Max(new RecordRunsView(record).PassedDueMs, update.Skipped?.LastMs ?? 0);
         if (passedMs < oldTask.NextDueMs && oldTask.NextDueMs < due.NextAfter(passedMs))
         {
             update.NextDueMs = oldTask.NextDueMs;
@@ -218,10 +218,10 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     /// </summary>
     private ApiError? RefuseDismissed(Zone zone)
     {
-        var accounts = state.Order.WithFollowers(record).Select(static step => new RecordAccount(step)).ToList();
-        var lastMs = accounts.SelectMany(static step => step.Debts)
+        var views = state.Order.WithFollowers(record).Select(static step => new RecordRunsView(step)).ToList();
+        var lastMs = views.SelectMany(static step => step.Debts)
             .Where(static debt => debt.State == DebtState.Dismissed).Select(static debt => debt.ScheduledMs)
-            .Concat(accounts.Select(static step => step.DismissedUntilMs)).Max();
+            .Concat(views.Select(static step => step.DismissedUntilMs)).Max();
         return lastMs < record.NextDueMs ? null : new ApiError(
             ApiCode.Conflict,
             ScheduleRefusals.DismissedAtOldHour(DebtCauses.Format(lastMs, zone)),

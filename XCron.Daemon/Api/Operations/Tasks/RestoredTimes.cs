@@ -49,7 +49,7 @@ internal sealed class RestoredTimes(StateAccess state)
             return;
         draft.Say(ChangeWarnings.MayHaveBeenSent(_mayBeMore, InWords.Count(_count, "run", "runs")));
         foreach (var (task, timeMs) in _periodic.Concat(_oneTime))
-            draft.Show(task, state.AccountOf(task).At(timeMs) with { Work = Work.Unknown });
+            draft.Show(task, state.ViewOf(task).At(timeMs) with { Work = Work.Unknown });
     }
 
     /// <summary>Whether each time of the pause is sent, or else is reported as not done.</summary>

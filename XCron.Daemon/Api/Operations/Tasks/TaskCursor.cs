@@ -4,9 +4,9 @@ using System.Buffers.Text;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -116,9 +116,9 @@ internal readonly record struct TaskCursor(TaskOrder Order, long Key, ReadOnlyMe
                 // This task has no name, so it comes after the named tasks, whose key is 0.
                 return 1;
             case TaskOrder.LastFailure when task.MayHaveFailed:
-                return -new RecordAccount(task.ToRecord(queue: null)).LastFailureMs;
+                return -new RecordRunsView(task.ToRecord(queue: null)).LastFailureMs;
             case TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic:
-                var rows = new RecordAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns);
+                var rows = new RecordRunsView(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns);
                 return Slowdown.Of(rows) is { } slowdown ? -slowdown.Percent : 0;
             default:
                 return 0;

@@ -3,9 +3,9 @@ using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -63,7 +63,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         {
             // UsedMs is the last due time that the task has used so far. If it uses another one before the batch is
             // applied, BatchHandler sees the difference, and lets no due time be used twice.
-            update.UsedMs = update.ReplacesDue ? new RecordAccount(record).LastDueMs : 0;
+            update.UsedMs = update.ReplacesDue ? new RecordRunsView(record).LastDueMs : 0;
             steps.Add(new TaskCommand { Update = update });
             after = UpdateTaskHandler.Preview(record, update, state.Tasks.Version);
         }

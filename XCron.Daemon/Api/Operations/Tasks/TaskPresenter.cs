@@ -22,13 +22,13 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
     {
         var definition = EncodedDefinition.Decode(record.DefinitionBytes);
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
-        var account = state.AccountOf(record);
+        var view = state.ViewOf(record);
         var name = definition.Name;
 
-        // RunPresenter shows the log of a run's worker only if it gets the account.
-        var accountForLogs = showsLogs ? account : null;
+        // RunPresenter shows the log of a run's worker only if it gets the view.
+        var viewForLogs = showsLogs ? view : null;
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
-        var recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns);
+        var recent = view.NewestRows(EncodedDefinition.DefaultKeptRuns);
         return new TaskResponse
         {
             TaskId = record.Id.ToString(),
@@ -52,16 +52,16 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             PausedUntil = Moment.OrNull(record.Pause?.UntilMs ?? 0),
             QueuePaused = record.Queue is { Limits.IsPaused: true },
             Backfill = BackfillOf(record, audience),
-            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, accountForLogs) : null,
-            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, accountForLogs) : null,
-            NextRepair = _repairs.NextRepairOf(account, audience.Language, settings.DefaultZone),
+            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, viewForLogs) : null,
+            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, viewForLogs) : null,
+            NextRepair = _repairs.NextRepairOf(view, audience.Language, settings.DefaultZone),
             WaitsFor = _repairs.WaitOf(record, record.Runs.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
             Watched = record.IsWatched,
-            Outstanding = account.OutstandingCount,
-            DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,
+            Outstanding = view.OutstandingCount,
+            DismissedUntil = view.DismissedUntilMs > state.NowMs ? new Moment(view.DismissedUntilMs) : null,
             // Only long jobs are shown here. Of several, it is the one whose worker must report first.
             CurrentRun = record.Runs.FindFirstToExpire(outageEndMs: 0) is { } job
-                ? _runs.Of(record.Id, name, job, accountForLogs)
+                ? _runs.Of(record.Id, name, job, viewForLogs)
                 : null,
             Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()

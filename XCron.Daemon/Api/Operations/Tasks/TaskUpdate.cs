@@ -5,10 +5,10 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -171,7 +171,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     /// <summary>The future times of the new schedule that a dismissal covers. Null if none reaches so far.</summary>
     private OwedTimes? ComingAfter(UpdateTask update, TaskRecord record, long nowMs)
     {
-        var untilMs = new RecordAccount(record).DismissedUntilMs;
+        var untilMs = new RecordRunsView(record).DismissedUntilMs;
         if (untilMs <= nowMs || update.NowMs == 0)
             return null;
 
@@ -288,13 +288,13 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     /// </summary>
     private ApiError? FindUnusedDue(ref TaskDraft task, TaskRecord record, long nowMs)
     {
-        var account = new RecordAccount(record);
-        var afterMs = Math.Max(nowMs, account.PassedDueMs);
+        var view = new RecordRunsView(record);
+        var afterMs = Math.Max(nowMs, view.PassedDueMs);
         while (true)
         {
             if (validator.CompleteSchedule(ref task, afterMs) is { } error)
                 return error;
-            var isUsed = task.FirstDueMs > afterMs && account.Remembers(task.FirstDueMs);
+            var isUsed = task.FirstDueMs > afterMs && view.Remembers(task.FirstDueMs);
             if (!isUsed)
                 return null;
             afterMs = task.FirstDueMs;

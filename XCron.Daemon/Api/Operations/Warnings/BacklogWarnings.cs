@@ -1,6 +1,6 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
@@ -41,7 +41,7 @@ internal static class BacklogWarnings
     {
         if (EndedTimes(task) is [_, ..] ended)
         {
-            var mayBeMore = new RecordAccount(task).OlderDebts.Count > 0;
+            var mayBeMore = new RecordRunsView(task).OlderDebts.Count > 0;
             yield return ChangeWarnings.OrderWaits(WaitingTimes.Name(ended, task, state.Tasks, mayBeMore));
         }
 
@@ -95,7 +95,7 @@ internal static class BacklogWarnings
     /// <summary>The times that are not done, and that xcron will not send by itself.</summary>
     private static List<long> EndedTimes(TaskRecord task) =>
     [
-        .. new RecordAccount(task).Debts.Where(static debt => debt.State != DebtState.Dismissed)
+        .. new RecordRunsView(task).Debts.Where(static debt => debt.State != DebtState.Dismissed)
             .Select(static debt => debt.ScheduledMs)
             .Where(timeMs => !task.IsStillDue(timeMs) && task.Runs.FindAt(timeMs) is null),
     ];

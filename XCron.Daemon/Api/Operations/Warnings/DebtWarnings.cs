@@ -1,5 +1,5 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
@@ -12,7 +12,7 @@ internal static class DebtWarnings
     {
         if (task is not { IsWatched: true })
             return [];
-        var count = new RecordAccount(task).DebtCount;
+        var count = new RecordRunsView(task).DebtCount;
         return count > 0 ? [OfEnded(count, Wording.Same(NameOf(task)))] : [];
     }
 

@@ -1,9 +1,9 @@
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
@@ -33,7 +33,7 @@ internal static class WaitingTimes
         var maxRuns = task.Definition.Terms.MaxRuns;
         var limit = maxRuns == 0 ? MaxListed : Math.Min(MaxListed, maxRuns - task.CountedRuns);
         var timeMs = task.NextDueMs;
-        var dismissedMs = new RecordAccount(task).DismissedUntilMs;
+        var dismissedMs = new RecordRunsView(task).DismissedUntilMs;
         while (timeMs != 0 && timeMs <= nowMs && times.Count < limit)
         {
             if (!task.SkipsDue(timeMs))

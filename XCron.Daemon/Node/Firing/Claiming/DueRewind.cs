@@ -4,10 +4,10 @@ using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -135,7 +135,7 @@ internal sealed class DueRewind(
         var due = _schedules.FindDueTimes(record, tasks.Calendars);
         return
         [
-            .. new RecordAccount(record).Debts.Select(static debt => debt.ScheduledMs).Where(timeMs =>
+            .. new RecordRunsView(record).Debts.Select(static debt => debt.ScheduledMs).Where(timeMs =>
                 timeMs > nowMs && timeMs != record.NextDueMs && due?.NextAfter(timeMs - 1) != timeMs),
         ];
     }

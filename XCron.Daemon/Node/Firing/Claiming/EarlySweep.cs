@@ -117,7 +117,7 @@ internal sealed class EarlySweep(
     }
 
     private bool NeedsRepair(TaskFrame frame) =>
-        frame.MayHaveFailed && tasks.AccountOf(frame.ToRecord(queue: null)).NextRepair is not null;
+        frame.MayHaveFailed && tasks.ViewOf(frame.ToRecord(queue: null)).NextRepair is not null;
 
     /// <summary>Whether a change of its calendar could give the task another run.</summary>
     private bool MayComeBack(TaskFrame frame, long nowMs)

@@ -203,6 +203,6 @@ internal sealed class Retries
     public bool IsAwaited { get; set; }
 }
 
-/// <param name="Target">The origin and the account.</param>
+/// <param name="Target">The origin and the service account.</param>
 /// <param name="Hash">The hash that <c>EndpointUrl</c> gives the URL, or only its origin for a shared endpoint.</param>
 internal readonly record struct EndpointId(TargetId Target, uint Hash);

@@ -1,17 +1,17 @@
 using XCron.Daemon.State.Runs;
 
-namespace XCron.Daemon.State.Accounts;
+namespace XCron.Daemon.State.Views;
 
 /// <summary>
-/// All that the state knows about one scheduled time of a task, such as Monday 06:00. <see cref="TaskAccount.At"/>
+/// All that the state knows about one scheduled time of a task, such as Monday 06:00. <see cref="TaskRunsView.At"/>
 /// computes it. A one-time task has only one such time.
 /// </summary>
-internal sealed record TimeAccount(long ScheduledMs)
+internal sealed record TimeView(long ScheduledMs)
 {
     public TimeStatus Status { get; init; }
 
     /// <summary>The open run of this time, or else its latest run. Null if no run is known.</summary>
-    public RunAccount? Latest { get; init; }
+    public RunView? Latest { get; init; }
 
     /// <summary>The row in the history that lists this time as skipped. Null if the time has a run.</summary>
     public FinishedRun? Skip { get; init; }
@@ -80,7 +80,7 @@ internal enum TimeStatus
 }
 
 /// <summary>One view of a run, whether it is open or has ended. Exactly one of the two arguments is not null.</summary>
-internal sealed record RunAccount(OpenRun? Open, FinishedRun? Ended)
+internal sealed record RunView(OpenRun? Open, FinishedRun? Ended)
 {
     /// <summary>Whether only the cluster's log of failures has the run, and the record of its task does not.</summary>
     public bool IsOnlyInFailureLog { get; init; }

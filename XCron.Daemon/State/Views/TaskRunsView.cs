@@ -1,7 +1,7 @@
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
-namespace XCron.Daemon.State.Accounts;
+namespace XCron.Daemon.State.Views;
 
 /// <summary>
 /// Answers "what is the state of Monday's run?" for the rules, the API and alerts. It joins what the task's record has
@@ -12,8 +12,8 @@ namespace XCron.Daemon.State.Accounts;
 /// <remarks>
 /// The version matters only for one-time tasks. For them, the applier must pass the cluster's version.
 /// </remarks>
-internal sealed class TaskAccount(
-    TaskRecord task, IFailedRuns listed, ClusterVersion version = ClusterVersions.Newest) : RecordAccount(task)
+internal sealed class TaskRunsView(
+    TaskRecord task, IFailedRuns listed, ClusterVersion version = ClusterVersions.Newest) : RecordRunsView(task)
 {
     /// <summary>The failed runs that the history has dropped, but the state still has.</summary>
     public IEnumerable<FinishedRun> OlderFailures
@@ -38,14 +38,14 @@ internal sealed class TaskAccount(
         .Append(Task.QueuedDueMs).Where(static timeMs => timeMs != 0).Distinct().Order();
 
     /// <summary>The <see cref="Times"/> that still need a success, oldest first.</summary>
-    public IEnumerable<TimeAccount> Unsettled => Times.Select(At).Where(static time => time.IsUnsettled)
+    public IEnumerable<TimeView> Unsettled => Times.Select(At).Where(static time => time.IsUnsettled)
         .DistinctBy(static time => time.ScheduledMs);
 
     /// <summary>
     /// The latest failed time that is not settled, even if its retry is open. Null if there is none. Times of the
     /// schedule are preferred to runs with their own body.
     /// </summary>
-    public TimeAccount? NextRepair
+    public TimeView? NextRepair
     {
         get
         {
@@ -68,24 +68,24 @@ internal sealed class TaskAccount(
     /// </summary>
     private bool IsOrderedByEnd => IsOneTime && version.Has(Rule.LatestByTime);
 
-    private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
+    private ILookup<long, RunView> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
 
     /// <summary>
-    /// An account that ignores the log of failures. It is for the rules through which old log entries replay, and for a
+    /// A view that ignores the log of failures. It is for the rules through which old log entries replay, and for a
     /// record from another cluster. No response to a client and no alert uses it.
     /// </summary>
-    public static TaskAccount WithoutFailureLog(TaskRecord task, ClusterVersion version = ClusterVersions.Newest) =>
+    public static TaskRunsView WithoutFailureLog(TaskRecord task, ClusterVersion version = ClusterVersions.Newest) =>
         new(task, IFailedRuns.None, version);
 
-    public RunAccount? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
+    public RunView? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
 
     /// <summary>The runs for a scheduled time, latest first. For a one-time task, these are all its runs.</summary>
-    public List<RunAccount> RunsAt(long timeMs)
+    public List<RunView> RunsAt(long timeMs)
     {
         var all = IsOneTime
             ? Runs.Concat(OnlyListedRuns(0, long.MaxValue))
             : ByTime[timeMs].Concat(OnlyListedRuns(timeMs, timeMs));
-        List<RunAccount> runs =
+        List<RunView> runs =
             [.. all.OrderBy(run => IsOrderedByEnd ? AgeRankOf(run) : 0).ThenByDescending(static run => run.Sequence)];
 
         // A run with its own body takes the moment of its request as its time. By chance, a predecessor or a new
@@ -98,10 +98,10 @@ internal sealed class TaskAccount(
     }
 
     /// <summary>The time of a run, or null if the state does not have that run.</summary>
-    public TimeAccount? OfRun(long sequence) => FindRun(sequence) is { } run ? At(run.ScheduledMs) : null;
+    public TimeView? OfRun(long sequence) => FindRun(sequence) is { } run ? At(run.ScheduledMs) : null;
 
     /// <summary>Builds the view of a scheduled time and computes its status.</summary>
-    public TimeAccount At(long timeMs)
+    public TimeView At(long timeMs)
     {
         var runs = RunsAt(timeMs);
         var time = CollectFacts(timeMs, runs);
@@ -116,7 +116,7 @@ internal sealed class TaskAccount(
         return hasNoTrace && MayHaveForgotten(time) ? time with { IsForgotten = true } : time;
     }
 
-    private TimeAccount CollectFacts(long timeMs, List<RunAccount> runs)
+    private TimeView CollectFacts(long timeMs, List<RunView> runs)
     {
         var ledgerEntry = Task.Ledger?.Find(timeMs);
         var latest = runs.Find(static run => run.IsOpen) ?? runs.FirstOrDefault();
@@ -125,7 +125,7 @@ internal sealed class TaskAccount(
         var hasOwnBody = latest?.HasOwnBody ?? skip?.HasOwnBody ?? (ownBody is not null && ledgerEntry is null);
         var unresolved = hasOwnBody ? null : Task.Unresolved?.Find(timeMs);
         var workBesideRuns = ledgerEntry?.Work ?? unresolved?.Work ?? skip?.Work ?? Work.None;
-        return new TimeAccount(latest?.ScheduledMs ?? timeMs)
+        return new TimeView(latest?.ScheduledMs ?? timeMs)
         {
             HasOwnBody = hasOwnBody,
             IsBodyForgotten = hasOwnBody && (ownBody is null || !Task.TakesOwnBodies),
@@ -144,13 +144,13 @@ internal sealed class TaskAccount(
     /// For example, Tuesday's run fails, and the task is then restored from Monday's backup. Only the log of failures
     /// has that run, and the schedule will use Tuesday again.
     /// </summary>
-    private bool IsDueAgain(RunAccount? latest) =>
+    private bool IsDueAgain(RunView? latest) =>
         latest is { IsOnlyInFailureLog: true, HasOwnBody: false }
         && latest.ScheduledMs > ForgottenUntilMs
         && Task.IsStillDue(latest.ScheduledMs);
 
     /// <summary>Whether the settled times list the time as done, and no later repetition overrules them.</summary>
-    private bool IsStoredAsDone(TimeAccount time, long timeMs)
+    private bool IsStoredAsDone(TimeView time, long timeMs)
     {
         if (Task.Settled?.IsDone(timeMs) != true || time.HasOwnBody)
             return false;
@@ -172,7 +172,7 @@ internal sealed class TaskAccount(
     /// count. The marks of the run show that it is such a repetition. Comparing timestamps would not be enough: after a
     /// clock was set back, an old success would look new.
     /// </summary>
-    private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs)
+    private bool HasSucceeded(RunView? latest, List<RunView> runs)
     {
         if (latest?.Ended is not { } last)
             return false;
@@ -192,7 +192,7 @@ internal sealed class TaskAccount(
     /// Sorts runs from the newest to the oldest: a lower rank is newer. The history has the order of the log, so the
     /// rank of a run in the history is its index there.
     /// </summary>
-    private int AgeRankOf(RunAccount run)
+    private int AgeRankOf(RunView run)
     {
         const int StillOpen = int.MinValue;
         const int NewerThanHistory = -1;
@@ -211,7 +211,7 @@ internal sealed class TaskAccount(
     }
 
     /// <summary>For a time without a known success. The first line that fits decides.</summary>
-    private TimeStatus StatusOf(TimeAccount time) => time switch
+    private TimeStatus StatusOf(TimeView time) => time switch
     {
         { Debt: null } when IsDismissed(time) => TimeStatus.Dismissed,
         { Latest.IsOpen: true } => TimeStatus.Open,
@@ -234,7 +234,7 @@ internal sealed class TaskAccount(
     /// Whether a follower may already have run for a time that it owes. It may have forgotten that run, or its backup
     /// may be older than the run. The log stores such a debt as skipped, without any work.
     /// </summary>
-    private bool MayHaveFollowed(TimeAccount time)
+    private bool MayHaveFollowed(TimeView time)
     {
         if (time.Debt is not { } debt || !Task.IsFollower)
             return false;
@@ -249,7 +249,7 @@ internal sealed class TaskAccount(
     }
 
     /// <summary>Whether the time may have had a run or a dismissal that the task no longer knows.</summary>
-    private bool MayHaveForgotten(TimeAccount time)
+    private bool MayHaveForgotten(TimeView time)
     {
         var timeMs = time.ScheduledMs;
         if (Task.Settled is { } settled)
@@ -261,7 +261,7 @@ internal sealed class TaskAccount(
         return timeMs > Task.CreateTimeMs || Task.History is { ByHand: > 0 };
     }
 
-    private bool IsDismissed(TimeAccount time)
+    private bool IsDismissed(TimeView time)
     {
         if (time.Latest is { } latest)
             return latest.Marks.HasFlag(RunMarks.Dismissed);
@@ -281,7 +281,7 @@ internal sealed class TaskAccount(
     }
 
     /// <summary>Whether a time needs a success although the ledger does not list it.</summary>
-    private bool IsOwedWithoutDebt(TimeAccount time)
+    private bool IsOwedWithoutDebt(TimeView time)
     {
         if (time.Unresolved is not null)
             return true;
@@ -302,13 +302,13 @@ internal sealed class TaskAccount(
 
     private bool IsKeptFailure(FinishedRun run) => KeptFailures.Contains(run, ReferenceEqualityComparer.Instance);
 
-    private RunAccount? FindListed(long sequence) =>
+    private RunView? FindListed(long sequence) =>
         listed.Find(Task.Id, sequence) is { } run ? new(Open: null, run) { IsOnlyInFailureLog = true } : null;
 
     /// <summary>The runs between two scheduled times that the log of failures has and the record does not.</summary>
-    private IEnumerable<RunAccount> OnlyListedRuns(long firstMs, long lastMs) =>
+    private IEnumerable<RunView> OnlyListedRuns(long firstMs, long lastMs) =>
         listed.Between(Task.Id, firstMs, lastMs)
             .Where(failure => ByTime[failure.ScheduledMs].All(run => run.Sequence != failure.Sequence))
             .Select(failure => FindListed(failure.Sequence))
-            .OfType<RunAccount>();
+            .OfType<RunView>();
 }

@@ -2,14 +2,14 @@ using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.State.Accounts;
+namespace XCron.Daemon.State.Views;
 
 /// <summary>
 /// Answers the questions about a task for which its record is enough, such as "which runs does it remember?" and "which
 /// times does it owe?". The rules and the API read the history through this class. It decodes the history only when
-/// asked, and only once. <see cref="TaskAccount"/> adds the log of failures. Not thread-safe.
+/// asked, and only once. <see cref="TaskRunsView"/> adds the log of failures. Not thread-safe.
 /// </summary>
-internal class RecordAccount(TaskRecord task)
+internal class RecordRunsView(TaskRecord task)
 {
     public TaskRecord Task => task;
 
@@ -17,7 +17,7 @@ internal class RecordAccount(TaskRecord task)
     public List<FinishedRun> Rows => field ??= task.History?.ToList() ?? [];
 
     /// <summary>The runs that the task remembers, open or ended. The highest number comes first.</summary>
-    public List<RunAccount> Runs => field ??= JoinRuns();
+    public List<RunView> Runs => field ??= JoinRuns();
 
     /// <summary>The debts whose deadline has passed, oldest first.</summary>
     public IEnumerable<Debt> Outstanding => task.Ledger?.Outstanding ?? [];
@@ -175,12 +175,12 @@ internal class RecordAccount(TaskRecord task)
         return Math.Max(ledger.NextOwedMs, afterDismissedMs);
     }
 
-    private List<RunAccount> JoinRuns()
+    private List<RunView> JoinRuns()
     {
-        var runs = new List<RunAccount>();
+        var runs = new List<RunView>();
         foreach (var run in task.Runs)
             runs.Add(new(run, Ended: null));
-        runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(Open: null, row));
+        runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunView(Open: null, row));
 
         var mayKeepFailures = task.HasAnyFailure || task.KeptFailure is not null || task.Backfill is not null;
         foreach (var failure in mayKeepFailures ? KeptFailures : [])

@@ -1,9 +1,9 @@
 using XCron.Daemon.State.Runs;
 
-namespace XCron.Daemon.State.Accounts;
+namespace XCron.Daemon.State.Views;
 
 /// <summary>
-/// The cluster's log of failures, as <see cref="TaskAccount"/> reads it. That log keeps a failed run even after the
+/// The cluster's log of failures, as <see cref="TaskRunsView"/> reads it. That log keeps a failed run even after the
 /// history of its task has dropped the run. <c>FailureLog</c> implements this interface.
 /// </summary>
 internal interface IFailedRuns
