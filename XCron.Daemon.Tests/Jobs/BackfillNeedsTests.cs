@@ -106,6 +106,6 @@ internal sealed class BackfillNeedsTests : IDisposable
         await world.RaiseToAsync(ClusterVersion.V011);
 
         Assert.That((before, world.Tasks.Order.NeedOfBackfill(job, On(1, 5) * 1000)?.Name), Is.EqualTo(
-            (default(Hold), "night")));
+            (default(BlockingTime), "night")));
     }
 }

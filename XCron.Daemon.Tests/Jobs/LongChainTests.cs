@@ -90,12 +90,12 @@ internal sealed class LongChainTests
             for (var timeMs = StartMs; timeMs < nowMs + 20_000; timeMs += 5000)
             {
                 Assert.That(
-                    world.Tasks.Order.HoldOf(task, timeMs)?.ScheduledMs,
-                    Is.EqualTo(walking.HoldOf(task, timeMs)?.ScheduledMs), when);
+                    world.Tasks.Order.BlockingTimeOf(task, timeMs)?.ScheduledMs,
+                    Is.EqualTo(walking.BlockingTimeOf(task, timeMs)?.ScheduledMs), when);
             }
 
             Assert.That(walking.NextStart(task).AtMs, Is.Zero.Or.GreaterThan(nowMs - 1000), $"{when}: it sleeps");
-            held += task.NextDueMs is > 0 and var dueMs && walking.HoldOf(task, dueMs) is not null ? 1 : 0;
+            held += task.NextDueMs is > 0 and var dueMs && walking.BlockingTimeOf(task, dueMs) is not null ? 1 : 0;
         }
 
         foreach (var needing in Enumerable.Range(0, Names).Select(static name => Needing($"s{name}")))
@@ -122,7 +122,7 @@ internal sealed class LongChainTests
         var (order, before) = (world.Tasks.Order, GC.GetAllocatedBytesForCurrentThread());
         foreach (var task in State.StateFixture.AllOf(world.State))
         {
-            Assert.That(order.HoldOf(task, StartMs), Is.Null);
+            Assert.That(order.BlockingTimeOf(task, StartMs), Is.Null);
             Assert.That(order.Refuses(null, Needing(task.Definition.Name)), Is.False);
             Assert.That(order.NewCheck().Created(task.Id, task.Definition).NewFaults(), Is.Empty);
         }

@@ -409,7 +409,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         await _world.PassAsync(61);
         var month = _world.Tasks.FindByName("month")!;
 
-        // An owner that is behind may not know of the hold. It is in another task, so the revision still fits.
+        // An owner that is behind may not know of the blocking time. It is in another task, so the revision still fits.
         var claim = new ClaimRun
         {
             TaskId = month.Id.Value,
@@ -448,7 +448,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         Assert.That((before, HolderOfMonth()), Is.EqualTo(("", "job")));
 
         string HolderOfMonth() =>
-            _world.Tasks.Order.HoldOf(_world.Tasks.FindByName("month")!, JobWorld.StartMs + 60_000)?.Name ?? "";
+            _world.Tasks.Order.BlockingTimeOf(_world.Tasks.FindByName("month")!, JobWorld.StartMs + 60_000)?.Name ?? "";
     }
 
     public void Dispose() => _world.Dispose();

@@ -211,7 +211,8 @@ internal sealed class OutageWatch(ITaskReader tasks, IClusterHealth cluster, Tas
             count += Backlog.CountDue(task, tasks, gap.ToMs);
 
             // Only a run that nothing else kept waiting proves that no node was there.
-            if (task.Runs.IsEmpty && !IsInLimitedQueue(task) && tasks.Order.HoldOf(task, task.NextDueMs) is null)
+            if (task.Runs.IsEmpty && !IsInLimitedQueue(task)
+                && tasks.Order.BlockingTimeOf(task, task.NextDueMs) is null)
                 firstMs = Math.Min(firstMs, task.NextRunMs);
         }
 

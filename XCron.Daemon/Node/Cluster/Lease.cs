@@ -19,7 +19,7 @@ namespace XCron.Daemon.Node.Cluster;
 /// <para>
 /// For example, this process proposes a renewal with a hold of 2 s at second 10, and is then cut off. It sends until
 /// second 11, and the others end its session at second 12 or later. This hold is the duration of the lease. It has
-/// nothing to do with the hold of a run in order.
+/// nothing to do with a run that a pause holds.
 /// </para>
 /// </remarks>
 internal sealed class Lease(

@@ -10,7 +10,7 @@ internal sealed class FiringOptions
 
     /// <summary>
     /// How long a new process holds claims back if it finds runs long overdue. Its clock may be ahead until NTP sets
-    /// it. See <c>StartupHold</c>.
+    /// it. See <c>StartupDelay</c>.
     /// </summary>
     public TimeSpan ClockPatience { get; init; }
 

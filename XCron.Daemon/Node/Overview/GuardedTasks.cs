@@ -58,7 +58,7 @@ internal sealed class GuardedTasks(ITaskReader all, NamePrefix prefix) : ITaskRe
     /// <summary>Status uses the counts only to shorten its search among the visible tasks.</summary>
     public RestorePauses RestorePauses => all.RestorePauses;
 
-    /// <summary>Code that shows a hold must check that the key sees the task of the hold.</summary>
+    /// <summary>Code that shows a blocking time must check that the key sees the task of the blocking time.</summary>
     public Order Order => all.Order;
 
     public ManualRunCheck ManualRuns => all.ManualRuns;

@@ -64,13 +64,13 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
 
     /// <summary>Names the time that holds another one back. A team learns only the time of another team's task.
     /// </summary>
-    public static TaskTime Of(Hold hold, NamePrefix? team) => team?.Covers(hold.Name) == false
-        ? new() { ScheduledTime = new Moment(hold.ScheduledMs) }
+    public static TaskTime Of(BlockingTime blocking, NamePrefix? team) => team?.Covers(blocking.Name) == false
+        ? new() { ScheduledTime = new Moment(blocking.ScheduledMs) }
         : new()
         {
-            TaskId = hold.Task?.Id.ToString(),
-            Name = ResponseValue.OrNull(hold.Name),
-            ScheduledTime = new Moment(hold.ScheduledMs),
+            TaskId = blocking.Task?.Id.ToString(),
+            Name = ResponseValue.OrNull(blocking.Name),
+            ScheduledTime = new Moment(blocking.ScheduledMs),
         };
 
     public Zone ZoneOf(TaskRecord task) => tasks.ZoneOf(task) ?? defaultZone;
@@ -140,8 +140,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Run = stopped is not null && isVisible
                 ? Of(step!, tasks.ViewOf(step!).At(stopped.ScheduledMs))
                 : null,
-            WaitsFor = isActive && stoppedBy is null && tasks.Order.HoldOfBackfill(first) is { } hold
-                ? Of(hold, team)
+            WaitsFor = isActive && stoppedBy is null && tasks.Order.BlockingTimeOfBackfill(first) is { } blocking
+                ? Of(blocking, team)
                 : null,
             StartTime = new Moment(backfill.BeganMs),
             EndTime = Moment.OrNull(backfill.EndedMs),

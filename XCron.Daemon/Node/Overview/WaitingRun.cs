@@ -60,7 +60,7 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
 
         var hasQueuedTime = task.QueuedDueMs != 0;
         var scheduledMs = hasQueuedTime ? task.QueuedDueMs : task.NextDueMs;
-        if (scheduledMs == 0 || order.HoldOf(task, scheduledMs) is not null)
+        if (scheduledMs == 0 || order.BlockingTimeOf(task, scheduledMs) is not null)
             return null;
 
         var startMs = hasQueuedTime ? task.QueuedDueMs : task.NextRunMs;
@@ -70,6 +70,7 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
     private static bool WaitsForOtherRun(TaskRecord task, OpenRun run, Order order)
     {
         var hasOtherUnderWay = task.Runs.CountUnderWay() > (run.IsUnderWay ? 1 : 0);
-        return hasOtherUnderWay || task.Runs.WaitsForSameTime(run) || order.HoldOf(task, run.ScheduledMs) is not null;
+        return hasOtherUnderWay || task.Runs.WaitsForSameTime(run)
+            || order.BlockingTimeOf(task, run.ScheduledMs) is not null;
     }
 }

@@ -288,7 +288,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
     }
 
     private bool WaitsForBackfill(TaskRecord task, long timeMs) =>
-        scope.Tasks.Order.HoldOf(task, timeMs) is { IsBackfill: true }
+        scope.Tasks.Order.BlockingTimeOf(task, timeMs) is { IsBackfill: true }
         || Backfills.HasYetToDo(task, timeMs, scope.Tasks);
 
     private bool Has(ProblemKind kind) => Array.Exists(causes, cause => cause.Is(kind));

@@ -17,7 +17,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// <param name="Root">The time that holds back all others. It can belong to another task.</param>
 /// <param name="Time">The view of that time. Null if the task that is needed does not exist.</param>
 /// <param name="Waiting">How many due times of the task's chain wait behind the root.</param>
-internal sealed record Backlog(Hold Root, TimeView? Time, long Waiting)
+internal sealed record Backlog(BlockingTime Root, TimeView? Time, long Waiting)
 {
     /// <summary>Why the root has not succeeded. Null if its task does not exist.</summary>
     public DebtCause? Cause =>
@@ -109,7 +109,7 @@ internal sealed record Backlog(Hold Root, TimeView? Time, long Waiting)
     }
 
     /// <summary>When a time becomes outstanding. One that has not come yet is not in the ledger.</summary>
-    private static long DeadlineOf(Hold time)
+    private static long DeadlineOf(BlockingTime time)
     {
         if (time.Task?.Ledger is not { } ledger)
             return long.MaxValue;
@@ -118,19 +118,19 @@ internal sealed record Backlog(Hold Root, TimeView? Time, long Waiting)
     }
 
     /// <summary>
-    /// Follows each hold to the time that it waits for, until it reaches a time that waits for nothing.
+    /// Follows each blocking time to the time that it waits for, until it reaches a time that waits for nothing.
     /// </summary>
-    private static Hold FindRoot(Hold first, Order order, ITaskReader state)
+    private static BlockingTime FindRoot(BlockingTime first, Order order, ITaskReader state)
     {
         var root = first;
 
         // The set ends the loop in a cycle, which only an import can have made.
         var seen = new HashSet<(TaskId, long)>();
-        while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs)))
+        while (root.Task is { } blocker && seen.Add((blocker.Id, root.ScheduledMs)))
         {
             var earlier = root.IsBackfill
-                ? order.HoldOfBackfill(holder)
-                : order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state);
+                ? order.BlockingTimeOfBackfill(blocker)
+                : order.BlockingTimeOf(blocker, root.ScheduledMs) ?? RunBefore(blocker, root.ScheduledMs, state);
             if (earlier is null)
                 break;
             root = earlier;
@@ -141,10 +141,10 @@ internal sealed record Backlog(Hold Root, TimeView? Time, long Waiting)
 
     /// <summary>
     /// The open run of an earlier step that this step waits for, or null. For example, Monday of a follower waits for
-    /// Monday's run of its predecessor. <see cref="Order.HoldOf"/> does not find that run, because it is for the same
-    /// time.
+    /// Monday's run of its predecessor. <see cref="Order.BlockingTimeOf"/> does not find that run, because it is for
+    /// the same time.
     /// </summary>
-    private static Hold? RunBefore(TaskRecord task, long timeMs, ITaskReader state)
+    private static BlockingTime? RunBefore(TaskRecord task, long timeMs, ITaskReader state)
     {
         if (task is not { IsInOrder: true, IsFollower: true })
             return null;
@@ -154,6 +154,6 @@ internal sealed record Backlog(Hold Root, TimeView? Time, long Waiting)
 
         var before = state.Order.WithPredecessors(task)
             .FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false });
-        return before is null ? null : new Hold(before.Definition.Name, before, timeMs, IsNeed: false);
+        return before is null ? null : new BlockingTime(before.Definition.Name, before, timeMs, IsNeed: false);
     }
 }

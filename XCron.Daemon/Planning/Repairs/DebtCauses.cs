@@ -20,15 +20,15 @@ internal static class DebtCauses
     private const int MaxNamed = 4;
 
     /// <summary>
-    /// Like <see cref="Of"/>, but also knows the holds of a task with in_order. If Tuesday waits because Monday has
-    /// failed, the cause for Tuesday is <see cref="DebtCause.EarlierRun"/>.
+    /// Like <see cref="Of"/>, but also knows the blocking times of a task with in_order. If Tuesday waits because
+    /// Monday has failed, the cause for Tuesday is <see cref="DebtCause.EarlierRun"/>.
     /// </summary>
     public static DebtCause CauseOf(this Order order, TaskRecord task, Debt debt)
     {
         var cause = Of(task, debt);
         var mayBeHeld = cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying;
-        if (mayBeHeld && order.HoldOf(task, debt.ScheduledMs) is { } hold)
-            return hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun;
+        if (mayBeHeld && order.BlockingTimeOf(task, debt.ScheduledMs) is { } blocking)
+            return blocking.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun;
         if (cause != DebtCause.Late || !task.IsInOrder)
             return cause;
 

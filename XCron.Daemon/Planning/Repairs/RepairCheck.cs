@@ -159,7 +159,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
         return (hasNoRun || hasLostItsRun) && isToCome;
     }
 
-    private bool IsHeldBack(TimeView time) => tasks.Order.HoldOf(Task, time.ScheduledMs) is not null;
+    private bool IsHeldBack(TimeView time) => tasks.Order.BlockingTimeOf(Task, time.ScheduledMs) is not null;
 
     /// <summary>Whether the task has in_order, and an earlier step of its chain has yet to do this time.</summary>
     private bool IsLeftToEarlierStep(long timeMs) =>

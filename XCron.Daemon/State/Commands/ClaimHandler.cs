@@ -80,7 +80,7 @@ internal static class ClaimHandler
             && run.Attempt != runBefore?.Attempt;
 
         // With in_order, Tuesday gets no attempt while Monday is unsettled, even if the owner has thought otherwise.
-        if (startsAttempt && tables.Order.HoldOf(record, run!.ScheduledMs) is not null)
+        if (startsAttempt && tables.Order.BlockingTimeOf(record, run!.ScheduledMs) is not null)
             return false;
 
         var isLongJob = !claim.Secret.IsEmpty;

@@ -8,7 +8,7 @@ namespace XCron.Daemon.State.Runs;
 /// state.
 /// <para>
 /// A manual run, also called a run by hand, is one that a person has asked for. In this file, a run is "held" if a
-/// pause of its task keeps it from getting an attempt. That is not the hold of a task with in_order.
+/// pause of its task keeps it from getting an attempt. That is different from a run that in_order blocks.
 /// </para>
 /// </summary>
 internal sealed record OpenRun

@@ -260,7 +260,7 @@ internal sealed class ManualRunCheck(StateTables tables)
         // Normally the owner may send the run at once. In these cases the run only opens, and the owner claims it
         // later. A long job needs that, because it gets its token from the claim.
         var waitsForClaim = mayWait || task.Queue is not null || task.Definition.IsAsync
-            || tables.Order.HoldOf(task, timeMs) is not null;
+            || tables.Order.BlockingTimeOf(task, timeMs) is not null;
         var owner = waitsForClaim ? OwnerSession.None : tables.Owners.Current.Of(task);
         if (owner.IsNone && !waitsForClaim)
             return new Refused(ResultCode.NoOwner);

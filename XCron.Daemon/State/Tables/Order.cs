@@ -16,7 +16,7 @@ namespace XCron.Daemon.State.Tables;
 /// needs, Tuesday waits until the needed tasks have settled all times up to and including Tuesday.
 /// Nothing about a wait is stored: the next due time just stays where it is. The owner asks before it arms a task, and
 /// the log asks again before it grants the claim. So a stale answer starts nothing, and a crash loses nothing. An owner
-/// remembers the <see cref="Hold"/>, and asks again when <see cref="HoldWatch"/> reports its task.
+/// remembers the <see cref="BlockingTime"/>, and asks again when <see cref="BlockerTracker"/> reports its task.
 /// An <em>open time</em> is one for which later times wait: it is unsettled, or a backfill is working on it.
 /// </remarks>
 /// <param name="state">The tasks to read.</param>
@@ -27,7 +27,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     private const long AtOnceMs = 1;
 
     /// <summary>What keeps a time from its next attempt, or null. Needs count only until the run begins.</summary>
-    public Hold? HoldOf(TaskRecord task, long timeMs)
+    public BlockingTime? BlockingTimeOf(TaskRecord task, long timeMs)
     {
         var run = task.Runs.FindAt(timeMs);
         if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true })
@@ -45,21 +45,21 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     }
 
     /// <summary>What the run of a backfill for this step and time has to wait for, or null.</summary>
-    public Hold? NeedOfBackfill(TaskRecord step, long timeMs) =>
+    public BlockingTime? NeedOfBackfill(TaskRecord step, long timeMs) =>
         state.Version.Has(Rule.BackfillsWaitForNeeds) ? NeedOf(step, timeMs, isOfBackfill: true) : null;
 
     /// <summary>What the step that has the turn in a task's backfill is waiting for, or null.</summary>
-    public Hold? HoldOfBackfill(TaskRecord first)
+    public BlockingTime? BlockingTimeOfBackfill(TaskRecord first)
     {
         if (first.Backfill?.Active is not { } backfill || state.Find(Backfills.TurnOf(backfill)) is not { } step)
             return null;
-        return step.Runs.OfBackfill is { } run ? HoldOf(step, run.ScheduledMs) : null;
+        return step.Runs.OfBackfill is { } run ? BlockingTimeOf(step, run.ScheduledMs) : null;
     }
 
     /// <summary>
     /// The oldest unsettled time before this time, of the task or of another step with in_order. Null for none.
     /// </summary>
-    public Hold? EarlierThan(TaskRecord task, long timeMs)
+    public BlockingTime? EarlierThan(TaskRecord task, long timeMs)
     {
         // The index names the step with the oldest open time on each side of the task. Without it, all steps are read.
         var steps = openSteps?.OldestAround(task.Id, timeMs) is { } around
@@ -73,8 +73,8 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// for a new due time. The time is 0 if the task must wait.
     /// </summary>
     /// <param name="task">A task with in_order.</param>
-    /// <param name="held">Is called with each hold on which the answer depends.</param>
-    public (long AtMs, OpenRun? Run) NextStart(TaskRecord task, Action<TaskId, Hold>? held = null)
+    /// <param name="blocked">Is called with each blocking time on which the answer depends.</param>
+    public (long AtMs, OpenRun? Run) NextStart(TaskRecord task, Action<TaskId, BlockingTime>? blocked = null)
     {
         var runs = task.Runs;
         var isPaused = task.Phase == TaskPhase.Paused;
@@ -84,8 +84,8 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         if (freeRuns.MinBy(static run => run.RetryAtMs) is { } next)
             return (next.RetryAtMs, next);
 
-        // No open run can start, because a pause or a hold stops each of them. So the next due time may go first, if
-        // nothing holds it back.
+        // No open run can start, because a pause or a blocking time stops each of them. So the next due time may go
+        // first, if nothing holds it back.
         var isQueued = task.QueuedDueMs != 0;
         var dueMs = isQueued ? task.QueuedDueMs : task.NextDueMs;
         if (dueMs == 0 || isPaused || !IsFree(dueMs))
@@ -94,9 +94,9 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
         bool IsFree(long timeMs)
         {
-            if (HoldOf(task, timeMs) is not { } hold)
+            if (BlockingTimeOf(task, timeMs) is not { } blocking)
                 return true;
-            held?.Invoke(task.Id, hold);
+            blocked?.Invoke(task.Id, blocking);
             return false;
         }
     }
@@ -104,7 +104,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// <summary>
     /// Like <see cref="TaskRecord.WakeAtMs"/>, but returns 0 (do not wake) while the task is held back.
     /// </summary>
-    public long WakeAtMs(TaskRecord task, OwnerSession owner, Action<TaskId, Hold> held)
+    public long WakeAtMs(TaskRecord task, OwnerSession owner, Action<TaskId, BlockingTime> blocked)
     {
         // A finished task would wake only to be removed, but it must stay while another task needs it.
         if (task.IsFinished && IsNeeded(task))
@@ -116,7 +116,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
         // NextStart starts nothing while a run is under way. But a long job whose request got no response can have a
         // retry time, at which it is sent again unless its worker reports first.
-        var startMs = task.Runs.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task, held).AtMs;
+        var startMs = task.Runs.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task, blocked).AtMs;
         if (!task.Skips(task.NextDueMs))
             return startMs;
 
@@ -190,16 +190,16 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// <summary>
     /// The oldest open time up to and including untilMs. If two tasks have that time, the first is named.
     /// </summary>
-    private static Hold? Oldest(
+    private static BlockingTime? Oldest(
         IEnumerable<TaskRecord> tasks, Func<TaskRecord, long> openMsOf, long untilMs, bool isNeed)
     {
-        Hold? oldest = null;
+        BlockingTime? oldest = null;
         foreach (var task in tasks)
         {
             var firstMs = openMsOf(task);
             if (firstMs <= untilMs)
             {
-                oldest = new Hold(NameOf(task), task, firstMs, isNeed);
+                oldest = new BlockingTime(NameOf(task), task, firstMs, isNeed);
                 untilMs = firstMs - 1;
             }
         }
@@ -236,25 +236,26 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         return !state.Needs.IsEmpty && after.Type == TaskType.Periodic;
     }
 
-    private Hold? NeedOf(TaskRecord task, long timeMs, bool isOfBackfill) => task.Definition.Needs
-        .Select(name => NeedOf(name, task, timeMs, isOfBackfill)).OfType<Hold>().MinBy(static hold => hold.ScheduledMs);
+    private BlockingTime? NeedOf(TaskRecord task, long timeMs, bool isOfBackfill) => task.Definition.Needs
+        .Select(name => NeedOf(name, task, timeMs, isOfBackfill)).OfType<BlockingTime>()
+        .MinBy(static blocking => blocking.ScheduledMs);
 
-    private Hold? NeedOf(string name, TaskRecord waiter, long timeMs, bool isOfBackfill)
+    private BlockingTime? NeedOf(string name, TaskRecord waiter, long timeMs, bool isOfBackfill)
     {
         if (state.FindByName(name) is not { IsWatched: true } needed)
-            return new Hold(name, null, timeMs, IsNeed: true);
+            return new BlockingTime(name, null, timeMs, IsNeed: true);
 
         var steps = OpenUpTo(needed);
         var first = steps[0];
 
         // If the first step that was found follows another task, that task is missing.
         if (first.Definition.After is { } missing)
-            return new Hold(missing.Name, null, timeMs, IsNeed: true);
+            return new BlockingTime(missing.Name, null, timeMs, IsNeed: true);
         if (Oldest(steps, OpenMsOf, timeMs, isNeed: true) is { } open)
             return open;
 
         // A change of the calendar can bring an earlier due time, so the time waits until the chain is planned again.
-        return state.Calendars.IsOutdated(first) ? new Hold(NameOf(first), first, timeMs, IsNeed: true) : null;
+        return state.Calendars.IsOutdated(first) ? new BlockingTime(NameOf(first), first, timeMs, IsNeed: true) : null;
 
         long OpenMsOf(TaskRecord step) =>
             isOfBackfill ? FirstOpenForBackfillMs(step, needed, waiter, timeMs) : FirstOpenMs(step);
@@ -280,9 +281,9 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 /// <param name="Task">Null if no watched task has this name, which only an import can cause.</param>
 /// <param name="ScheduledMs">The time that is not settled yet.</param>
 /// <param name="IsNeed">Whether the wait is due to needs.</param>
-internal sealed record Hold(string Name, TaskRecord? Task, long ScheduledMs, bool IsNeed)
+internal sealed record BlockingTime(string Name, TaskRecord? Task, long ScheduledMs, bool IsNeed)
 {
-    /// <summary>The id 0. It stands for the holder in all holds whose task is missing.</summary>
+    /// <summary>The id 0. It stands for the blocking task in all blocking times whose task is missing.</summary>
     public static TaskId Missing => default;
 
     /// <summary>Whether it is the current time of a backfill, which can be at any of its steps.</summary>

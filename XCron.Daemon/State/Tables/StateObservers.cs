@@ -112,10 +112,10 @@ internal interface IStateObserver
     }
 
     /// <summary>
-    /// A <see cref="Hold"/> by this task may have ended. <see cref="Hold.Missing"/> stands for the holds by tasks that
-    /// are missing. Null means that any hold may have ended.
+    /// A <see cref="BlockingTime"/> by this task may have ended. <see cref="BlockingTime.Missing"/> stands for the
+    /// blocking times by tasks that are missing. Null means that any blocking time may have ended.
     /// </summary>
-    void HoldChanged(TaskId? holder)
+    void BlockerChanged(TaskId? blocker)
     {
     }
 
@@ -296,10 +296,10 @@ internal sealed class StateObservers
             observer.WaitsChanged(tasks);
     }
 
-    public void HoldChanged(TaskId? holder)
+    public void BlockerChanged(TaskId? blocker)
     {
         foreach (var observer in _observers)
-            observer.HoldChanged(holder);
+            observer.BlockerChanged(blocker);
     }
 
     public void CalendarChanged(string name)

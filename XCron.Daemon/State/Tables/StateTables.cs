@@ -104,7 +104,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// </summary>
     public long TaskBytes => Tasks.Bytes + Calendars.Bytes + Journal.Bytes + _reservedBytes;
 
-    private HoldWatch Holds => new(Needs, observers);
+    private BlockerTracker Blockers => new(Needs, observers);
 
     /// <summary>
     /// Raises the cluster version, and prepares the tables for each rule that begins with the new version.
@@ -176,13 +176,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         var after = Store(before, changed);
         Chains.PassOn();
-        Holds.TaskChanged(before, after);
+        Blockers.TaskChanged(before, after);
         return after;
     }
 
     /// <summary>For <see cref="Chains"/>, which goes on to the next followers by itself.</summary>
     public void ChangeFollower(TaskRecord before, TaskRecord changed) =>
-        Holds.TaskChanged(before, Store(before, changed));
+        Blockers.TaskChanged(before, Store(before, changed));
 
     /// <summary>
     /// Like <see cref="Change"/>, for a record with a new definition. The name must be free, belong to this task, or be
@@ -421,7 +421,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
         // For an update, Change has already done this.
         if (before is null || after is null)
-            Holds.TaskChanged(before, after);
+            Blockers.TaskChanged(before, after);
     }
 
     private void ReportDebts(TaskRecord? before, TaskRecord after)

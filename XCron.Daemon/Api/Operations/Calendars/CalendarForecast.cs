@@ -175,7 +175,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         // With in_order, the run waits if an earlier time is unsettled. The ledger may still owe a day that this
         // calendar does not have, so its debts are planned again before asking.
         if (task.Ordering.WaitsForEarlierTimes
-            && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
+            && state.Tasks.Order.BlockingTimeOf(
+                DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;
         return _due.PlanDue(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
         {

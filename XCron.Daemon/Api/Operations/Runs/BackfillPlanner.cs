@@ -429,14 +429,14 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private Wording? DescribeWait(Step step, List<long> times)
     {
         var lastMs = times.FindLast(timeMs => !step.LeftOut.Contains(timeMs));
-        if (lastMs == 0 || state.Tasks.Order.NeedOfBackfill(step.Task, lastMs) is not { } hold)
+        if (lastMs == 0 || state.Tasks.Order.NeedOfBackfill(step.Task, lastMs) is not { } blocking)
             return null;
-        if (times.Contains(hold.ScheduledMs) && _steps.Exists(other => other.Task.Id == hold.Task?.Id))
+        if (times.Contains(blocking.ScheduledMs) && _steps.Exists(other => other.Task.Id == blocking.Task?.Id))
             return null;
 
-        var needed = RunReports.Of(hold, state.Guard?.Prefix);
+        var needed = RunReports.Of(blocking, state.Guard?.Prefix);
         return RunWarnings.WaitsForNeed(
-            NameOf(step.Task), needed.Name ?? needed.TaskId, DebtCauses.Format(hold.ScheduledMs, Zone));
+            NameOf(step.Task), needed.Name ?? needed.TaskId, DebtCauses.Format(blocking.ScheduledMs, Zone));
     }
 
     private static bool HasLimitThatBackfillIgnores(TaskRecord step, long firstMs) =>

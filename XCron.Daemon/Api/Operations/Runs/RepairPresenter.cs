@@ -52,7 +52,9 @@ internal sealed class RepairPresenter(StateAccess state, TaskRunsView? only)
     {
         if (timeMs == 0 || timeMs > state.NowMs || task.IsAboutToSkip(timeMs))
             return null;
-        return state.Tasks.Order.HoldOf(task, timeMs) is { } hold ? RunReports.Of(hold, state.Guard?.Prefix) : null;
+        return state.Tasks.Order.BlockingTimeOf(task, timeMs) is { } blocking
+            ? RunReports.Of(blocking, state.Guard?.Prefix)
+            : null;
     }
 
     public TaskRunResponse With(TaskRunResponse row, TaskRunsView view, TimeView time)
@@ -97,7 +99,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskRunsView? only)
             : row with { Repair = RepairWords.None, Dismissed = time.Status == TimeStatus.Dismissed };
     }
 
-    /// <summary>If the hold is in a task that the caller may not see, only its time is shown.</summary>
+    /// <summary>If the blocking time is in a task that the caller may not see, only its time is shown.</summary>
     /// <summary>A row for several skipped times shows the repair of its first unsettled time.</summary>
     private TaskRunResponse WithSkipped(TaskRunResponse row, TaskRunsView view, FinishedRun skips)
     {

@@ -215,10 +215,10 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
         // By Hold.
         private readonly FamilyGroups<FamilyRuns>[] _families = Array.ConvertAll(
-            Enum.GetValues<Hold>(),
+            Enum.GetValues<Suspension>(),
             _ => new FamilyGroups<FamilyRuns>(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted));
 
-        private enum Hold
+        private enum Suspension
         {
             None,
             Pause,
@@ -228,16 +228,16 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         public void Add(in TaskFrame task, int count)
         {
             var paused = task.Phase == TaskPhase.Paused ? task.ToRecord(queue: null) : null;
-            var hold = paused is not null && paused.Pause is not { UntilMs: > 0 } ? Hold.Pause
-                : IsPaused(task.Definition.Queue) ? Hold.Queue
-                : Hold.None;
-            var dueMs = paused is null || hold == Hold.Pause ? task.NextDueMs : AfterPause(paused);
+            var suspension = paused is not null && paused.Pause is not { UntilMs: > 0 } ? Suspension.Pause
+                : IsPaused(task.Definition.Queue) ? Suspension.Queue
+                : Suspension.None;
+            var dueMs = paused is null || suspension == Suspension.Pause ? task.NextDueMs : AfterPause(paused);
 
             // A resume sends the overdue tasks first. So show them at the start, if the span begins now.
-            if (hold != Hold.None && dueMs != 0 && dueMs < sinceMs && beginsNow)
+            if (suspension != Suspension.None && dueMs != 0 && dueMs < sinceMs && beginsNow)
                 dueMs = sinceMs;
             if (dueMs < sinceMs || dueMs >= query.Steps.ToMs
-                || _families[(int)hold].Find(task.Definition) is not { } family)
+                || _families[(int)suspension].Find(task.Definition) is not { } family)
                 return;
 
             family.First ??= RowOf(task.Id, task.Definition);
@@ -245,8 +245,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         }
 
         public IEnumerable<UpcomingRow> ToRows() =>
-            from hold in Enum.GetValues<Hold>()
-            from family in _families[(int)hold].Take()
+            from suspension in Enum.GetValues<Suspension>()
+            from family in _families[(int)suspension].Take()
             let steps = family.Group.Steps.Values
             let runs = steps.Sum(static step => step.Runs)
             orderby runs descending, steps.Min().FirstMs, family.Name.Text
@@ -255,8 +255,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             {
                 Family = family.Name.Text,
                 Match = family.Name.Match,
-                Paused = hold == Hold.Pause,
-                QueuePaused = hold == Hold.Queue,
+                Paused = suspension == Suspension.Pause,
+                QueuePaused = suspension == Suspension.Queue,
                 Steps =
                 [
                     .. from one in steps.Order() select new UpcomingStep { Time = new(one.FirstMs), Runs = one.Runs },

@@ -63,7 +63,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         // The next due time can be dismissed, so this takes the first time that really waits.
         var timeMs = next?.ScheduledMs ?? WaitingTimes.Of(record, state.Tasks.Calendars, state.NowMs).FirstOrDefault();
         var isDue = atMs != 0 && atMs <= state.NowMs;
-        return isDue && state.Tasks.Order.HoldOf(resumed, timeMs) is null ? timeMs : 0;
+        return isDue && state.Tasks.Order.BlockingTimeOf(resumed, timeMs) is null ? timeMs : 0;
     }
 
     /// <summary>Warns if, with misfire = fire_all, the run that starts at once is the first of many.</summary>

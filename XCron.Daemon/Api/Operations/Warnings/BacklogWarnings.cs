@@ -31,7 +31,7 @@ internal static class BacklogWarnings
         if (times.Count == 0)
             yield break;
         var named = WaitingTimes.Name(times, task, state.Tasks);
-        var isFirstHeld = state.Tasks.Order.HoldOf(task, times[0]) is not null;
+        var isFirstHeld = state.Tasks.Order.BlockingTimeOf(task, times[0]) is not null;
         yield return ChangeWarnings.ResumeSends(
             DebtWarnings.NameOf(task), named, isFirstHeld ? ChangeWarnings.WaitsFirst : Wording.None);
     }

@@ -59,7 +59,7 @@ internal sealed class TaskAgenda
     private readonly Dictionary<long, long> _deferredOverdue = [];
     private readonly List<long> _expired = [];
     private readonly Waiters _waiters = new();
-    private readonly Action<TaskId, Hold> _noteWait;
+    private readonly Action<TaskId, BlockingTime> _noteWait;
     private TimingWheel _wheel;
     private ReadyQueues _readyQueues;
     private long _nowMs;
@@ -156,7 +156,7 @@ internal sealed class TaskAgenda
     }
 
     /// <inheritdoc cref="Waiters.Wake"/>
-    public void Wake(TaskId? holder) => _waiters.Wake(holder);
+    public void Wake(TaskId? blocker) => _waiters.Wake(blocker);
 
     /// <summary>Checks some of the tasks that were woken. Thousands at once would hold up other runs.</summary>
     public void TakeWoken()

@@ -77,13 +77,15 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
         Nudge();
     }
 
-    /// <summary>Makes the loop arm the tasks that the holder has held back. Null means all waiting tasks.</summary>
-    public void HoldChanged(TaskId? holder)
+    /// <summary>
+    /// Makes the loop arm the tasks that the blocking task has held back. Null means all waiting tasks.
+    /// </summary>
+    public void BlockerChanged(TaskId? blocker)
     {
         lock (_gate)
         {
-            // With too many holders, null stands for all of them.
-            _filling.Holders.Add(_filling.Holders.Count < MaxTasks ? holder : null);
+            // With too many blocking tasks, null stands for all of them.
+            _filling.Blockers.Add(_filling.Blockers.Count < MaxTasks ? blocker : null);
             Wake();
         }
     }
@@ -186,7 +188,7 @@ internal sealed class TimingChanges
     public long RecordBytes { get; set; }
 
     /// <summary>The tasks that may no longer hold others back. Null stands for all.</summary>
-    public HashSet<TaskId?> Holders { get; } = [];
+    public HashSet<TaskId?> Blockers { get; } = [];
 
     /// <summary>Limited by the number of tasks that are being claimed, because each of them comes back once.</summary>
     public List<ClaimRelease> Releases { get; } = [];
@@ -202,13 +204,13 @@ internal sealed class TimingChanges
     /// <summary>The earliest wake-up among the changed tasks.</summary>
     public long EarliestMs { get; set; } = long.MaxValue;
 
-    public bool IsUrgent => OwnersChanged || Reload || Releases.Count > 0 || Holders.Count > 0;
+    public bool IsUrgent => OwnersChanged || Reload || Releases.Count > 0 || Blockers.Count > 0;
 
     public void Clear()
     {
         Tasks.Clear();
         RecordBytes = 0;
-        Holders.Clear();
+        Blockers.Clear();
         Releases.Clear();
         OwnersChanged = false;
         Reload = false;

@@ -44,7 +44,7 @@ internal sealed class TimingLoop(
 
     private readonly TurnOrder _order = new(tasks, self, load, options, time);
     private readonly BusyTargets _busy = new(tasks, options);
-    private readonly StartupHold _startupHold = new(options.ClockPatience, tasks, time, logger);
+    private readonly StartupDelay _startupDelay = new(options.ClockPatience, tasks, time, logger);
 
     // A new shard is read twice: first only the tasks that are due soon, and then all.
     private readonly UnreadShards _unreadSoon = new();
@@ -96,8 +96,8 @@ internal sealed class TimingLoop(
 
     public long OldestOverdueMs => Volatile.Read(ref _oldestOverdueMs);
 
-    /// <inheritdoc cref="StartupHold.FirstMissedMs"/>
-    public long FirstMissedMs => _startupHold.FirstMissedMs;
+    /// <inheritdoc cref="StartupDelay.FirstMissedMs"/>
+    public long FirstMissedMs => _startupDelay.FirstMissedMs;
 
     /// <summary>How many replaced states have been read completely.</summary>
     public int ReplacedDone => Volatile.Read(ref _replacedDone);
@@ -126,7 +126,7 @@ internal sealed class TimingLoop(
         LoadSome();
         Agenda.TakeWoken();
         Agenda.TakeExpired();
-        var waitForTurnMs = _startupHold.Lasts ? MaxSleepMs : GiveTurns();
+        var waitForTurnMs = _startupDelay.Lasts ? MaxSleepMs : GiveTurns();
         ReportWaits();
         PublishFigures();
         if (_unread.Next is not null || Agenda.WaitMs <= 0)
@@ -155,8 +155,8 @@ internal sealed class TimingLoop(
             Change(id, record ?? tasks.Find(new TaskId(id)));
 
         // These tasks may no longer hold others back, so the tasks that wait for them are checked again.
-        foreach (var holder in changes.Holders)
-            Agenda.Wake(holder);
+        foreach (var blocker in changes.Blockers)
+            Agenda.Wake(blocker);
         _replacedTaken += changes.Replaced;
         if (changes.Reload)
         {
@@ -259,7 +259,7 @@ internal sealed class TimingLoop(
             var task = new TaskFrame(frame);
             cursor.After = task.Id;
             var queue = tasks.Queues.Of(task.Definition);
-            _startupHold.Check(task, queue, _nowMs);
+            _startupDelay.Check(task, queue, _nowMs);
             if (!cursor.OnlyQueues || queue is not null)
                 Load(task, queue);
         }

@@ -7,45 +7,45 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
 /// Remembers which tasks of this session <see cref="TaskAgenda"/> must arm again although their records have not
-/// changed. A task with in_order waits for its <i>holder</i>, the task whose unsettled time holds it back. A retrying
-/// task waits for the end of an outage at its service. Only for the thread of the timing loop.
+/// changed. A task with in_order waits for its <i>blocking task</i>, the task whose unsettled time holds it back. A
+/// retrying task waits for the end of an outage at its service. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
-/// No wake-up is lost, because the applier reports a holder after it has changed it. So the loop has either seen that
-/// change when it noted the wait, or gets the report in a later turn. A task that no longer waits stays here until its
-/// holder changes, which does no harm.
+/// No wake-up is lost, because the applier reports a blocking task after it has changed it. So the loop has either seen
+/// that change when it noted the wait, or gets the report in a later turn. A task that no longer waits stays here until
+/// its blocking task changes, which does no harm.
 /// </remarks>
 internal sealed class Waiters
 {
-    private readonly Dictionary<TaskId, HashSet<TaskId>> _byHolder = [];
+    private readonly Dictionary<TaskId, HashSet<TaskId>> _byBlocker = [];
     private readonly Dictionary<long, ServiceKey> _retrying = [];
     private readonly Queue<TaskId> _woken = [];
     private readonly HashSet<TaskId> _isWoken = [];
 
     public bool HasWoken => _woken.Count > 0;
 
-    public void Add(TaskId waiter, Hold hold)
+    public void Add(TaskId waiter, BlockingTime blocking)
     {
-        var holder = hold.Task?.Id ?? Hold.Missing;
-        if (!_byHolder.TryGetValue(holder, out var waiters))
+        var blocker = blocking.Task?.Id ?? BlockingTime.Missing;
+        if (!_byBlocker.TryGetValue(blocker, out var waiters))
         {
             waiters = [];
-            _byHolder[holder] = waiters;
+            _byBlocker[blocker] = waiters;
         }
 
         waiters.Add(waiter);
     }
 
-    /// <summary>Wakes the tasks that wait for this holder. Null wakes all.</summary>
-    public void Wake(TaskId? holder)
+    /// <summary>Wakes the tasks that wait for this blocking task. Null wakes all.</summary>
+    public void Wake(TaskId? blocker)
     {
-        if (holder is { } only)
+        if (blocker is { } only)
         {
             WakeWaitersOf(only);
             return;
         }
 
-        foreach (var each in _byHolder.Keys.ToArray())
+        foreach (var each in _byBlocker.Keys.ToArray())
             WakeWaitersOf(each);
     }
 
@@ -80,9 +80,9 @@ internal sealed class Waiters
 
     public bool TryTakeWoken(out TaskId waiter) => _woken.TryDequeue(out waiter) && _isWoken.Remove(waiter);
 
-    private void WakeWaitersOf(TaskId holder)
+    private void WakeWaitersOf(TaskId blocker)
     {
-        if (!_byHolder.Remove(holder, out var waiters))
+        if (!_byBlocker.Remove(blocker, out var waiters))
             return;
         foreach (var waiter in waiters)
             Enqueue(waiter);

@@ -291,7 +291,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     public void WaitsChanged(TaskId[] tasks) => _timingInbox.Rearm(tasks);
 
-    public void HoldChanged(TaskId? holder) => _timingInbox.HoldChanged(holder);
+    public void BlockerChanged(TaskId? blocker) => _timingInbox.BlockerChanged(blocker);
 
     public void CalendarChanged(string name) => _timingInbox.Rearm(_tasks.Calendars.TasksOf(name));
 

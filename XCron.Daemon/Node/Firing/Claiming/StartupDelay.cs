@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// clock, the wait keeps runs from being sent early, and periodic tasks from falling silent afterwards. Only for the
 /// thread of the timing loop.
 /// </summary>
-internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProvider time, ILogger logger)
+internal sealed class StartupDelay(TimeSpan patience, ITaskReader tasks, TimeProvider time, ILogger logger)
 {
     private const long LongOutageMs = 15 * 60 * 1000;
 
@@ -53,6 +53,7 @@ internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProv
     {
         if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false })
             return true;
-        return task.Definition.IsInOrder && tasks.Order.HoldOf(task.ToRecord(queue), task.NextDueMs) is not null;
+        return task.Definition.IsInOrder
+            && tasks.Order.BlockingTimeOf(task.ToRecord(queue), task.NextDueMs) is not null;
     }
 }

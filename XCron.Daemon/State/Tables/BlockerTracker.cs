@@ -3,23 +3,24 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Reports to the observers which <see cref="Hold"/> a change of a task may have ended. Each owner remembers which of
-/// its tasks wait for which holder, and then checks those tasks again. So this type never searches for waiting tasks,
-/// and its cost does not depend on the length of a chain. <see cref="StateTables"/> calls it on the applier's thread.
+/// Reports to the observers which <see cref="BlockingTime"/> a change of a task may have ended. Each owner remembers
+/// which of its tasks wait for which blocking task, and then checks those tasks again. So this type never searches for
+/// waiting tasks, and its cost does not depend on the length of a chain. <see cref="StateTables"/> calls it on the
+/// applier's thread.
 /// </summary>
 /// <remarks>
 /// Example: the Tuesday of "report" waits for the Monday of "import". When Monday succeeds, the oldest open time of
 /// "import" changes. So "import" is reported, and the owner of "report" checks Tuesday again.
 /// </remarks>
-internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
+internal readonly struct BlockerTracker(TaskIndex needs, StateObservers observers)
 {
     /// <summary>Asks the owners to check all their waiting tasks, whichever task holds them back.</summary>
-    private static TaskId? AnyHolder => null;
+    private static TaskId? AnyBlocker => null;
 
     /// <summary>Follows a change. Before is null for a new task, and after is null for a removed task.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
     {
-        if (!MayHold(before) && !MayHold(after))
+        if (!MayBlock(before) && !MayBlock(after))
             return;
 
         var formerRole = RoleOf(before);
@@ -35,20 +36,20 @@ internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
 
             // A cut chain can end a wait between two other tasks. For example, in the chain import, clean, report, the
             // Tuesday of "import" waits for the Monday of "report". If "clean" leaves the chain, that wait ends,
-            // although its holder has not changed. So all waiting tasks are checked.
+            // although its blocking task has not changed. So all waiting tasks are checked.
             // If no chain is cut, this task may be one that others need and have not found so far. Such waits have the
-            // holder Hold.Missing.
+            // blocking task BlockingTime.Missing.
             if (mayHaveCutChain)
-                observers.HoldChanged(AnyHolder);
+                observers.BlockerChanged(AnyBlocker);
             else
-                observers.HoldChanged(Hold.Missing);
+                observers.BlockerChanged(BlockingTime.Missing);
         }
 
         // A new task has not held any other task back yet.
         if (before is null)
             return;
         if (hasNewRoleOrName || HaveTimesChanged(before, after!))
-            observers.HoldChanged(before.Id);
+            observers.BlockerChanged(before.Id);
     }
 
     private static Role RoleOf(TaskRecord? task) => task is null
@@ -70,7 +71,7 @@ internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
     /// Whether other tasks can wait for this task, through needs or through in_order. A need also waits for the steps
     /// before the needed task. To save a walk along the chain, this asks only whether any task has needs.
     /// </summary>
-    private bool MayHold(TaskRecord? task)
+    private bool MayBlock(TaskRecord? task)
     {
         if (task is null)
             return false;
