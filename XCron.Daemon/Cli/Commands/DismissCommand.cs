@@ -78,15 +78,15 @@ internal static class DismissCommand
     /// <param name="first">The task, or with --chain the first step of its chain.</param>
     private static async Task<Moment?> FindBlockingTimeAsync(Invocation cli, TaskResponse task, TaskResponse first)
     {
-        if (Holdup.Of(task) is not { } holdup)
+        if (RootBlocker.Of(task) is not { } rootBlocker)
             return null;
 
-        var holder = (await cli.Api.FindByIdAsync(holdup.Root.TaskId ?? ""))?.Data;
+        var holder = (await cli.Api.FindByIdAsync(rootBlocker.Root.TaskId ?? ""))?.Data;
         if (holder is not null && cli.Get(Chain))
             holder = await TaskDates.FindFirstAsync(cli.Api, holder);
         return holder?.TaskId == first.TaskId
-            ? holdup.Root.ScheduledTime
-            : throw holdup.Refuse($"{task.Label} waits for another task; name that task, or use --at or --until");
+            ? rootBlocker.Root.ScheduledTime
+            : throw rootBlocker.Refuse($"{task.Label} waits for another task; name that task, or use --at or --until");
     }
 
     /// <summary>The time that is meant without --at and --until. Throws if there is none, or more than one.</summary>

@@ -109,7 +109,7 @@ internal static class GetCommand
                     : $"{Words.Count(task.Outstanding, "run")}; see xcron runs {task.Label} --status outstanding")),
                 ("dismissed until", Full(cli, task.DismissedUntil)),
                 ("backfill", BackfillOf(cli, task)),
-                ("blocked", Styled.Yellow(Holdup.Of(task)?.Describe(task.TaskId))),
+                ("blocked", Styled.Yellow(RootBlocker.Of(task)?.Describe(task.TaskId))),
                 ("next repair", NextRepairOf(cli, task)),
                 ("caution", Styled.Yellow(failed is null || isExplained ? null : CautionMessages.Of(failed))),
                 ("work", WorkOf(failed)),

@@ -114,7 +114,7 @@ internal static class RetryCommand
         var isAdvised = next.Next?.Action == NextActions.Retry
             || next.Actions?.Any(static one => one.Action == OtherActions.TryNow) == true;
         if (!isAdvised || await cli.Api.FindByIdAsync(next.TaskId!) is not { } holder)
-            throw new Holdup(next).Refuse($"{task.Label} waits for another task; nothing was sent");
+            throw new RootBlocker(next).Refuse($"{task.Label} waits for another task; nothing was sent");
         cli.Terminal.Note($"{task.Label} waits for {cli.NameOf(next)}.");
         return holder.Data;
     }
@@ -129,7 +129,7 @@ internal static class RetryCommand
         if (unlessSettled)
             body["unless_settled"] = true;
         var request = ApiRequest.Post("retryRun", body, isRepeatable: true);
-        return Holdup.ExplainAsync(cli, task, async () =>
+        return RootBlocker.ExplainAsync(cli, task, async () =>
         {
             var plan = await cli.Api.PlanAsync<ChangeResponse>(request);
             var keepsRun = plan.Data.Repair == RepairWords.Retry;

@@ -74,7 +74,7 @@ internal static class RunCommand
         var dates = await TaskDates.OfAsync(cli, task, At);
         at = await dates.GetRunAsync(At, task);
         dates.ShowInZone();
-        return await Holdup.ExplainAsync(cli, task, () => StartAsync(cli, task, named?.Data.RunId, at, own));
+        return await RootBlocker.ExplainAsync(cli, task, () => StartAsync(cli, task, named?.Data.RunId, at, own));
     }
 
     private static async Task<int> RepeatAllAsync(Invocation cli)
@@ -165,8 +165,8 @@ internal static class RunCommand
 
         // Say what blocks the task, unless this command has just started the blocking run.
         if (!hasFailed && (reply.Data.Existing || task.NextRepair?.ScheduledTime != reply.Data.ScheduledTime)
-            && await Holdup.ReadAsync(cli.Api, task) is { } holdup)
-            cli.Terminal.Note(holdup.Describe(task.TaskId));
+            && await RootBlocker.ReadAsync(cli.Api, task) is { } rootBlocker)
+            cli.Terminal.Note(rootBlocker.Describe(task.TaskId));
         if (cli.Get(Wait))
             return await new RunFollower(cli, task, runId).FollowAsync();
         return hasFailed ? ExitCode.Failed : ExitCode.Ok;

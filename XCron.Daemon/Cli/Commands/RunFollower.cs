@@ -18,7 +18,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
     private Moment? _scheduled;
 
     // The run that blocks this task with in_order, as of the last poll, or null. It can be the followed run itself.
-    private Holdup? _holdup;
+    private RootBlocker? _rootBlocker;
     private string? _shownError;
     private (int Tenths, string? Message) _shownReport;
 
@@ -33,8 +33,8 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
             Show(run.Data);
 
             // Stop waiting if the run is blocked, or is itself the blocking one, and only a person can change that.
-            if (_holdup is { IsStuck: true } && (run.Data.WaitsFor is not null || _holdup.Is(run.Data)))
-                throw _holdup.Refuse($"the run {runId} stays open, but does not go on by itself");
+            if (_rootBlocker is { IsStuck: true } && (run.Data.WaitsFor is not null || _rootBlocker.Is(run.Data)))
+                throw _rootBlocker.Refuse($"the run {runId} stays open, but does not go on by itself");
             await Task.Delay(pause, cli.Time, cli.Interrupt);
         }
     }
@@ -47,7 +47,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
             ApiReply<TaskRunResponse>? run;
             try
             {
-                _holdup = await Holdup.ReadAsync(cli.Api, task);
+                _rootBlocker = await RootBlocker.ReadAsync(cli.Api, task);
                 run = await cli.Api.FindRunAsync(task.TaskId, runId, _scheduled);
             }
             catch (CommandException error) when (error.IsTemporary && cli.Time.GetElapsedTime(began) < MaxOutage)

@@ -173,9 +173,11 @@ internal static class RunsCommand
         });
         table.WriteTo(cli.Terminal);
 
-        // A single task shows its own holdup. In a list of all tasks, the holdups are looked up for the noted runs.
-        foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, maybeBlocked))
-            cli.Terminal.Note(Styled.Yellow(holdup.Describe(task?.TaskId)));
+        // A single task shows its own root blocker. In a list of all tasks, the root blockers are looked up for the
+        // noted runs.
+        foreach (var rootBlocker in RootBlocker.Of(task) is { } own ? [own] : await RootBlocker.FindAsync(
+            cli.Api, maybeBlocked))
+            cli.Terminal.Note(Styled.Yellow(rootBlocker.Describe(task?.TaskId)));
         if (runIdWithLog is not null && isForPeople)
             cli.Terminal.Note(Styled.Dim($"For the log of a run: xcron get {runIdWithLog}"));
         if (table.IsEmpty)

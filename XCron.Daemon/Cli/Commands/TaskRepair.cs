@@ -59,10 +59,10 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
                 planned > _started ? $"Not started, because they have changed meanwhile: {planned - _started}." : null,
                 failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unresolved" : null),
             JsonElement.Parse(result.ToJsonString()));
-        var holdup = await Holdup.ReadAsync(cli.Api, task);
-        if (holdup is not null)
-            cli.Terminal.Note(holdup.Describe());
-        return leftOut + failed == 0 && holdup is not { IsStuck: true } ? ExitCode.Ok : ExitCode.Failed;
+        var rootBlocker = await RootBlocker.ReadAsync(cli.Api, task);
+        if (rootBlocker is not null)
+            cli.Terminal.Note(rootBlocker.Describe());
+        return leftOut + failed == 0 && rootBlocker is not { IsStuck: true } ? ExitCode.Ok : ExitCode.Failed;
     }
 
     /// <summary>Whether the time goes on by itself. With in_order, the times that are still due do too.</summary>
@@ -131,8 +131,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     private async Task WaitForRoomAsync(TimeSpan waited)
     {
         const string NoRoom = "the task has no room for more open runs";
-        if (await Holdup.ReadAsync(cli.Api, task) is { IsStuck: true } holdup)
-            throw holdup.Refuse(NoRoom);
+        if (await RootBlocker.ReadAsync(cli.Api, task) is { IsStuck: true } rootBlocker)
+            throw rootBlocker.Refuse(NoRoom);
         if (waited >= MaxWaitForRoom && !cli.Get(RunCommand.Wait))
             throw new CommandException(ExitCode.Failed, NoRoom);
         cli.Terminal.Warn($"{NoRoom}; waiting until some have ended");
@@ -147,10 +147,10 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var times = rows.Select(static row => row.ScheduledTime).ToHashSet();
         while (true)
         {
-            var holdup = await Holdup.ReadAsync(cli.Api, task);
+            var rootBlocker = await RootBlocker.ReadAsync(cli.Api, task);
             var left = await cli.Api.RunsOfAsync(task.TaskId, status: "unsettled").Select(static row => row.Data)
                 .Where(row => times.Contains(row.ScheduledTime)).ToListAsync(cli.Interrupt);
-            if (!left.Exists(IsUnderWay) || holdup is { IsStuck: true })
+            if (!left.Exists(IsUnderWay) || rootBlocker is { IsStuck: true })
                 return left.Count;
             var ended = times.Count - left.Count(IsUnderWay);
             cli.Terminal.ShowProgress((double)ended / times.Count, $"{ended} of {times.Count} have ended");

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Node.Problems;
 
 /// <summary>
 /// Finds what keeps tasks from running, for status and alerts: paused tasks and queues, broken chains, and what
-/// <see cref="HoldupFinder"/> finds. It reads only the tasks and queues that the key may see.
+/// <see cref="RootBlockerFinder"/> finds. It reads only the tasks and queues that the key may see.
 /// </summary>
 internal sealed class TaskFinder(ProblemScope scope)
 {
@@ -65,7 +65,7 @@ internal sealed class TaskFinder(ProblemScope scope)
     public IEnumerable<Finding> Find() =>
     [
         .. OfTasks(TaskProblems.AheadOfClock, scope.Runs.FindAheadOfClock()),
-        .. new HoldupFinder(scope).Find(),
+        .. new RootBlockerFinder(scope).Find(),
         .. FindPausedQueues(),
         .. OfTasks(
             TaskProblems.NeedsBroken, scope.Tasks.Order.NewCheck().FindBlocked(),

@@ -10,11 +10,11 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Problems;
 
 /// <summary>
-/// Finds backfill_stopped and times_waiting. A holdup is a run that blocks the later runs of tasks in order. If
+/// Finds backfill_stopped and times_waiting. A root blocker is a run that blocks the later runs of tasks in order. If
 /// Tuesday's run waits because Monday's run has failed, that is a problem. If a monthly report waits for the last
 /// nightly job to end, that is only a notice.
 /// </summary>
-internal sealed class HoldupFinder(ProblemScope scope)
+internal sealed class RootBlockerFinder(ProblemScope scope)
 {
     public IEnumerable<Finding> Find()
     {
@@ -22,17 +22,17 @@ internal sealed class HoldupFinder(ProblemScope scope)
         return
         [
             .. Group(TaskProblems.BackfillStopped, FindStoppedBackfills(backfilling)),
-            .. Group(TaskProblems.TimesWaiting, FindHoldups(backfilling)),
+            .. Group(TaskProblems.TimesWaiting, FindRootBlockers(backfilling)),
         ];
     }
 
     private static FoundTask FoundOf(TaskRecord task) => FoundTasks.Of(task.Id, task.Definition);
 
-    /// <summary>A family has its most urgent holdup as the example, and counts the tasks that block.</summary>
-    private IEnumerable<Finding> Group(ProblemKind kind, IEnumerable<Holdup> holdups)
+    /// <summary>A family has its most urgent root blocker as the example, and counts the tasks that block.</summary>
+    private IEnumerable<Finding> Group(ProblemKind kind, IEnumerable<RootBlocker> rootBlockers)
     {
         var families = scope.NewFamilies(kind);
-        var byTask = holdups.ToLookup(static holdup => holdup.Task.Id);
+        var byTask = rootBlockers.ToLookup(static rootBlocker => rootBlocker.Task.Id);
         foreach (var (index, same) in byTask.Index())
         {
             var (task, found, isQuiet) = same.First();
@@ -44,12 +44,12 @@ internal sealed class HoldupFinder(ProblemScope scope)
         }
 
         return from family in families.Take()
-               from holdup in byTask[family.Example.Task].Take(family.IsSingle ? int.MaxValue : 1)
-               let found = FamilyFindings.WithExample(family, holdup.Found)
+               from rootBlocker in byTask[family.Example.Task].Take(family.IsSingle ? int.MaxValue : 1)
+               let found = FamilyFindings.WithExample(family, rootBlocker.Found)
                select FamilyFindings.Place(family, found with { Since = null });
     }
 
-    private IEnumerable<Holdup> FindStoppedBackfills(TaskId[] backfilling) =>
+    private IEnumerable<RootBlocker> FindStoppedBackfills(TaskId[] backfilling) =>
         from task in scope.Find(backfilling)
         where task.Backfill?.Active is not null
         let backfill = scope.Reports.ProgressOf(task)
@@ -61,10 +61,10 @@ internal sealed class HoldupFinder(ProblemScope scope)
             Count = backfill.Total - backfill.Done,
             Backfill = backfill,
         }
-        select new Holdup(task, found, task.Definition.IsWithoutAlert && (step ?? task).Definition.IsWithoutAlert);
+        select new RootBlocker(task, found, task.Definition.IsWithoutAlert && (step ?? task).Definition.IsWithoutAlert);
 
     /// <summary>Returns one for each run that blocks tasks in order, the most urgent first.</summary>
-    private IEnumerable<Holdup> FindHoldups(TaskId[] backfilling)
+    private IEnumerable<RootBlocker> FindRootBlockers(TaskId[] backfilling)
     {
         // All steps of a chain count the same waiting times, so only the first step is listed.
         // A task whose backfill waits for a need is behind too, although its own times may be settled.
@@ -95,7 +95,7 @@ internal sealed class HoldupFinder(ProblemScope scope)
             && (IsLate(root) || root.HasFailed || incidents.Value.BeganMs.ContainsKey(root.Id));
     }
 
-    private Holdup Of(Waiter[] all)
+    private RootBlocker Of(Waiter[] all)
     {
         var first = all[0];
         TaskRecord[] waiting = [.. from one in all where one.Root.Waiting > 0 select one.Task];
@@ -118,7 +118,7 @@ internal sealed class HoldupFinder(ProblemScope scope)
 
     /// <param name="Task">The task by whose family it is grouped.</param>
     /// <param name="IsQuiet">Whether all tasks that it names have "alert": false.</param>
-    private sealed record Holdup(TaskRecord Task, Finding Found, bool IsQuiet);
+    private sealed record RootBlocker(TaskRecord Task, Finding Found, bool IsQuiet);
 
     private sealed record Waiter(TaskRecord Task, TaskRecord? Blocker, TaskTime Root, bool IsProblem);
 }

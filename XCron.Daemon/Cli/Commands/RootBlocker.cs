@@ -5,7 +5,7 @@ namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>The one run that blocks tasks with in_order.</summary>
 /// <param name="Root">The next_repair of a blocked task: the time for which it waits, maybe of another task.</param>
-internal sealed record Holdup(TaskTime Root)
+internal sealed record RootBlocker(TaskTime Root)
 {
     private const int MaxLookups = 30;
 
@@ -20,15 +20,15 @@ internal sealed record Holdup(TaskTime Root)
     /// <summary>
     /// Null unless the task has in_order and is blocked. Only then does its next_repair have a cause.
     /// </summary>
-    public static Holdup? Of(TaskResponse? task) =>
+    public static RootBlocker? Of(TaskResponse? task) =>
         task?.NextRepair is { Cause: not null } root ? new(root) : null;
 
     /// <summary>Reads the task again, and returns what blocks it now.</summary>
-    public static async Task<Holdup?> ReadAsync(ApiClient api, TaskResponse task) =>
+    public static async Task<RootBlocker?> ReadAsync(ApiClient api, TaskResponse task) =>
         task.IsInOrder ? Of((await api.FindByIdAsync(task.TaskId))?.Data) : null;
 
     /// <summary>What holds back the tasks of these rows. Each time comes once.</summary>
-    public static async Task<List<Holdup>> FindAsync(ApiClient api, IEnumerable<TaskRunResponse> rows)
+    public static async Task<List<RootBlocker>> FindAsync(ApiClient api, IEnumerable<TaskRunResponse> rows)
     {
         var tasks = new Dictionary<string, TaskResponse>();
         var wanted = new Queue<string?>(rows.Select(static row => row.TaskId));
@@ -45,7 +45,7 @@ internal sealed record Holdup(TaskTime Root)
         }
 
         // All steps of a chain count the same waiting times, so a step whose predecessor is blocked too is left out.
-        // Tasks that wait for the same run, or for the same missing task, give one holdup: that with the most waiting.
+        // Deduplicates root blockers by run or missing task, keeping the one with the largest backlog.
         return
         [
             .. from task in tasks.Values
@@ -53,7 +53,7 @@ internal sealed record Holdup(TaskTime Root)
                where one is not null && !IsPredecessorBlocked(task)
                orderby one.Root.NeedsPerson descending, one.Root.ScheduledTime.UnixMs
                group task by (one.Label, one.IsMissing ? default : one.Root.ScheduledTime) into same
-               select new Holdup(same.MaxBy(static task => task.NextRepair!.Waiting)!.NextRepair!),
+               select new RootBlocker(same.MaxBy(static task => task.NextRepair!.Waiting)!.NextRepair!),
         ];
 
         bool IsPredecessorBlocked(TaskResponse task) => Of(tasks.GetValueOrDefault(task.Predecessor ?? "")) is not null;
@@ -70,9 +70,9 @@ internal sealed record Holdup(TaskTime Root)
         }
         catch (ApiException error) when (error.Code == ApiCode.Conflict)
         {
-            if (await ReadAsync(cli.Api, task) is not { } holdup)
+            if (await ReadAsync(cli.Api, task) is not { } rootBlocker)
                 throw;
-            throw holdup.Refuse(error.Envelope.Reason == ApiReason.EarlierTimeOpen
+            throw rootBlocker.Refuse(error.Envelope.Reason == ApiReason.EarlierTimeOpen
                 ? $"{task.Label} is in order, and an earlier run is unresolved; nothing was sent (code {error.Code})"
                 : error.Message);
         }
