@@ -57,9 +57,9 @@ internal sealed class ApiHost
                 Tasks = tasks,
                 Time = Time,
                 RaiseVersion = static _ => Task.FromResult<MemberOutcome>(new MemberOutcome.Done()),
-                AwaitRecalls = _ =>
+                AwaitSendBarrier = _ =>
                 {
-                    Recalls++;
+                    SendBarriers++;
                     return Task.CompletedTask;
                 },
             },
@@ -132,7 +132,7 @@ internal sealed class ApiHost
 
     /// <summary>Whose catching up was waited for.</summary>
     /// <summary>How often an answer waited until nobody starts an attempt of a deleted task.</summary>
-    public int Recalls { get; private set; }
+    public int SendBarriers { get; private set; }
 
     public List<(Guid RequestId, string Path, Exception Exception)> Defects { get; } = [];
 

@@ -105,7 +105,7 @@ internal sealed class ChangeTasksTests
         Assert.That((stopped.Code, CountsOf(stopped.Data)), Is.EqualTo((1050, (1000, 0, 0))));
         Assert.That(stopped.Reason, Is.EqualTo("partly_written"));
         Assert.That(stopped.Message, Does.StartWith("1000 tasks were changed"));
-        Assert.That((CountsOf(repeated.Data), host.Recalls), Is.EqualTo(((700, 0, 0), 2)));
+        Assert.That((CountsOf(repeated.Data), host.SendBarriers), Is.EqualTo(((700, 0, 0), 2)));
         Assert.That(CommandUrgency.Of(host.Replica.Proposed[0]), Is.EqualTo(ProposalUrgency.Elevated));
     }
 

@@ -31,7 +31,7 @@ internal sealed class DeleteTaskEndpointTests
             Assert.That(answer.Data.GetRawText(), Is.EqualTo("""{"task_id":"1001","running":false}"""));
             Assert.That(again.Code, Is.EqualTo(1030));
             Assert.That(again.Status, Is.EqualTo(404));
-            Assert.That(_host.Recalls, Is.EqualTo(2), "nothing begins after the second either");
+            Assert.That(_host.SendBarriers, Is.EqualTo(2), "nothing begins after the second either");
         }
     }
 
@@ -44,7 +44,7 @@ internal sealed class DeleteTaskEndpointTests
         var answer = await _host.PostAsync(Path, """{"task_id":"1001"}""");
 
         Assert.That(answer.Data.GetProperty("running").GetBoolean(), Is.True);
-        Assert.That(_host.Recalls, Is.EqualTo(1), "answered once that node knows");
+        Assert.That(_host.SendBarriers, Is.EqualTo(1), "answered once that node knows");
     }
 
     [TestCase("", "empty")]

@@ -69,7 +69,7 @@ internal sealed class DeleteTaskHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(ChangeResult.Decode(result.Data.Span).Running, Is.True);
-            Assert.That(_fixture.State.Ownership.Find(Alpha.Node)!.RecalledIndex, Is.Positive,
+            Assert.That(_fixture.State.Ownership.Find(Alpha.Node)!.BarrierIndex, Is.Positive,
                 "whoever has it is to know");
             Assert.That(finish.Code, Is.Zero);
         }
@@ -111,7 +111,7 @@ internal sealed class DeleteTaskHandlerTests
 
         // A repeated delete can reach a node that has only the snapshot. That node must wait too.
         Assert.That(
-            loaded.Ownership.Find(Alpha.Node)!.RecalledIndex,
-            Is.Positive.And.EqualTo(_fixture.State.Ownership.Find(Alpha.Node)!.RecalledIndex));
+            loaded.Ownership.Find(Alpha.Node)!.BarrierIndex,
+            Is.Positive.And.EqualTo(_fixture.State.Ownership.Find(Alpha.Node)!.BarrierIndex));
     }
 }

@@ -115,7 +115,7 @@ internal sealed class ImportHandlerTests
         var deleted = _fixture.Apply(TaskCommands.EncodeDelete(new TaskId(7)));
 
         Assert.That(stale.Code, Is.Zero, "none is recorded");
-        Assert.That(_fixture.State.Ownership.Live.Single().RecalledIndex, Is.Zero);
+        Assert.That(_fixture.State.Ownership.Live.Single().BarrierIndex, Is.Zero);
     }
 
     [TestCase(ClusterVersion.V05, 17)]

@@ -50,7 +50,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly MemberRules _rules;
     private readonly Lease _lease;
     private readonly Liveness _liveness;
-    private readonly Recalls _recalls;
+    private readonly SendBarriers _sendBarriers;
     private readonly FiringOptions _firingOptions;
     private readonly FiringPipeline _firing;
     private readonly TaskMemory _memory;
@@ -116,7 +116,7 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             ClusterTime = _time,
         };
-        _recalls = new Recalls(_state, Session, _time);
+        _sendBarriers = new SendBarriers(_state, Session, _time);
         _firing = new FiringPipeline(
             _state, _replica, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
             around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs)
@@ -141,7 +141,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Tasks = _state,
             Time = _time,
             RaiseVersion = _version.RaiseAsync,
-            AwaitRecalls = _recalls.WaitAsync,
+            AwaitSendBarrier = _sendBarriers.WaitAsync,
         };
         if (options.Backup.To.Length > 0)
             _backups = new NodeBackups(options, _raft, Session.Node, stateAccess, Readiness, _time, _logger);
@@ -394,7 +394,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _state.Observe(_outages);
         _state.Observe(_lease);
         _state.Observe(_liveness);
-        _state.Observe(_recalls);
+        _state.Observe(_sendBarriers);
         _state.Observe(_firing);
         _state.Observe(_handover);
         _state.Observe(_runs);

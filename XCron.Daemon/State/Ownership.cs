@@ -15,9 +15,10 @@ internal sealed record LiveSession(OwnerSession Session, RenewSession LastRenewa
 
     /// <summary>
     /// The log index of the last command that has withdrawn an attempt which this session may have claimed: a delete, a
-    /// cancel, or the pause of a queue. 0 for none. <c>Recalls</c> waits until the session has applied that command.
+    /// cancel, or the pause of a queue. 0 for none. <c>SendBarriers</c> waits until the session has applied that
+    /// command.
     /// </summary>
-    public long RecalledIndex { get; init; }
+    public long BarrierIndex { get; init; }
 
     /// <summary>
     /// Whether the session is stopping or being removed. It owns no shards, and only finishes its claims.
@@ -144,7 +145,7 @@ internal sealed record Ownership
     {
         header.Live.Add(Live.Select(static live => new LiveSessionMessage
         {
-            LastRenewal = live.LastRenewal, DrainsFor = live.DrainsFor, Recalled = live.RecalledIndex,
+            LastRenewal = live.LastRenewal, DrainsFor = live.DrainsFor, Recalled = live.BarrierIndex,
         }));
         header.Owners.Add(Homes.Select(owner => owner.IsNone ? NoOwner : Live.IndexOf(Find(owner.Node)!)));
         header.Rules = (uint)Rules;
@@ -170,7 +171,7 @@ internal sealed record Ownership
                 stored => new LiveSession(SessionMessage.Read(stored.LastRenewal.Session), stored.LastRenewal)
                 {
                     DrainsFor = stored.DrainsFor,
-                    RecalledIndex = stored.Recalled,
+                    BarrierIndex = stored.Recalled,
                     IsDrained = header.Drained.Contains(stored.LastRenewal.Session.NodeId),
                 }),
         ];
@@ -187,9 +188,9 @@ internal sealed record Ownership
     }
 
     /// <summary>Marks the sessions that may have attempts in progress that must not be sent any more.</summary>
-    public Ownership Recall(Func<OwnerSession, bool> isConcerned, LogIndex index) => this with
+    public Ownership WithSendBarrier(Func<OwnerSession, bool> isConcerned, LogIndex index) => this with
     {
-        Live = [.. Live.Select(live => isConcerned(live.Session) ? live with { RecalledIndex = index.Value } : live)],
+        Live = [.. Live.Select(live => isConcerned(live.Session) ? live with { BarrierIndex = index.Value } : live)],
     };
 
     private IEnumerable<LiveSession> Without(NodeId node) => Live.Where(live => live.Session.Node != node);

@@ -284,7 +284,7 @@ internal sealed class LeaseTests
         var deletedMs = world.NowMs;
         world.GoOn(1);
         Task? answered = null;
-        world.Nodes[0].Do(() => answered = world.Nodes[0].Recalls.WaitAsync(default));
+        world.Nodes[0].Do(() => answered = world.Nodes[0].SendBarriers.WaitAsync(default));
         var answeredMs = 0L;
 
         world.GoOn(3000, () =>
@@ -366,7 +366,7 @@ internal sealed class LeaseTests
         world.GoOn(1);
 
         Task? answered = null;
-        world.Nodes[0].Do(() => answered = world.Nodes[0].Recalls.WaitAsync(default));
+        world.Nodes[0].Do(() => answered = world.Nodes[0].SendBarriers.WaitAsync(default));
         world.GoOn(3000, () => Assert.That(answered!.IsCompleted && slow.Lease.MaySend, Is.False, "it may still send"));
 
         Assert.That(answered!.IsCompletedSuccessfully, Is.True);

@@ -77,10 +77,10 @@ internal sealed class SessionWorld
             {
                 ClusterTime = new ClusterTime(_clock),
             };
-            Recalls = new Recalls(State, Session, _clock);
+            SendBarriers = new SendBarriers(State, Session, _clock);
             _replica.Observe(Lease);
             _replica.Observe(Liveness);
-            _replica.Observe(Recalls);
+            _replica.Observe(SendBarriers);
             _context.Do(() => Loops = [Lease.RunAsync(this, default), Liveness.RunAsync(default)]);
         }
 
@@ -100,7 +100,7 @@ internal sealed class SessionWorld
 
         public Liveness Liveness { get; }
 
-        public Recalls Recalls { get; }
+        public SendBarriers SendBarriers { get; }
 
         public ITaskReader State => _replica.Tasks;
 

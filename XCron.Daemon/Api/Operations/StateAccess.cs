@@ -23,7 +23,7 @@ internal sealed record StateAccess
     public required Func<CancellationToken, Task<MemberOutcome>> RaiseVersion { get; init; }
 
     /// <summary>Waits until no node can start an attempt of a deleted task any more.</summary>
-    public required Func<CancellationToken, Task> AwaitRecalls { get; init; }
+    public required Func<CancellationToken, Task> AwaitSendBarrier { get; init; }
 
     /// <summary>Null unless the key is limited to a prefix.</summary>
     public PrefixGuard? Guard { get; init; }

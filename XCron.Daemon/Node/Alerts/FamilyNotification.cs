@@ -115,7 +115,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     /// forgets an incident once its end has been reported. So the pause for ended incidents cannot be rebuilt, and the
     /// next message about such ends can come early.
     /// </summary>
-    public void Recall(Incident[] incidents, AlertState state, ulong address)
+    public void Rebuild(Incident[] incidents, AlertState state, ulong address)
     {
         _sent.Clear();
         var families = FamilyNotification.Of(incidents, tasks);

@@ -95,7 +95,7 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
     /// the last messages of all addresses. If none was sent to this address, we cannot tell when suppression started.
     /// The next change of the task is then sent, and starts it anew.
     /// </summary>
-    public void Recall(AlertState state, ulong address)
+    public void Rebuild(AlertState state, ulong address)
     {
         _detectors.Clear();
         _told.Clear();

@@ -98,8 +98,8 @@ internal sealed class Notifier(
 
         if (!_isSender && IsForPeople)
         {
-            _families.Recall(IncidentsOf(state), state, to.Hash);
-            _flapping.Recall(state, to.Hash);
+            _families.Rebuild(IncidentsOf(state), state, to.Hash);
+            _flapping.Rebuild(state, to.Hash);
         }
 
         _isSender = true;

@@ -205,7 +205,7 @@ internal sealed class Lease(
     /// The process that deletes the task or pauses the queue waits until this process reports that it has applied the
     /// command.
     /// </summary>
-    public void AttemptsRecalled(Func<OwnerSession, bool> isConcerned)
+    public void SendBarrierRaised(Func<OwnerSession, bool> isConcerned)
     {
         if (isConcerned(self))
             Hurry();

@@ -42,7 +42,7 @@ internal static class CancelHandler
 
         // The session that has claimed the attempt may not have sent it yet, and must learn that it is cancelled.
         if (run.State == RunState.Claimed)
-            tables.Owners.Recalled(session => session == run.ClaimedBy, index);
+            tables.Owners.RaiseSendBarrier(session => session == run.ClaimedBy, index);
         return new ApplyResult(ResultCode.Ok, (answer with { Running = waitsForWorker }).Encode());
     }
 }

@@ -42,7 +42,7 @@ internal static class QueueHandlers
         // A pause also stops the attempts that are claimed and not yet sent. Shards may have moved, so any session may
         // have such an attempt.
         if (limits.IsPaused && !before.IsPaused && queue is { Running: > 0 })
-            tables.Owners.Recalled(static _ => true, index);
+            tables.Owners.RaiseSendBarrier(static _ => true, index);
         return new ApplyResult(ResultCode.Ok);
     }
 

@@ -31,7 +31,7 @@ internal static class DeleteTaskHandler
         // A session may have claimed an attempt and not sent it yet. It must learn that the task is gone.
         var isRunning = record.Runs.CountUnderWay() > 0;
         if (isRunning)
-            tables.Owners.Recalled(record.Runs.HasClaimOf, index);
+            tables.Owners.RaiseSendBarrier(record.Runs.HasClaimOf, index);
         var answer = record.ToChangeResult() with { Running = isRunning };
         return new ApplyResult(ResultCode.Ok, answer.Encode());
     }

@@ -66,10 +66,10 @@ internal sealed class OwnerTable(StateObservers observers)
     }
 
     /// <summary>A task was deleted, or a queue paused, while these sessions may have had attempts.</summary>
-    public void Recalled(Func<OwnerSession, bool> isConcerned, LogIndex index)
+    public void RaiseSendBarrier(Func<OwnerSession, bool> isConcerned, LogIndex index)
     {
-        _current = _current.Recall(isConcerned, index);
-        observers.AttemptsRecalled(isConcerned);
+        _current = _current.WithSendBarrier(isConcerned, index);
+        observers.SendBarrierRaised(isConcerned);
     }
 
     private void Set(Ownership next)

@@ -43,7 +43,7 @@ internal interface IStateObserver
     /// A task was deleted, or a queue paused, while attempts were in progress. Sessions with one of them have to know
     /// this.
     /// </summary>
-    void AttemptsRecalled(Func<OwnerSession, bool> isConcerned)
+    void SendBarrierRaised(Func<OwnerSession, bool> isConcerned)
     {
     }
 
@@ -264,10 +264,10 @@ internal sealed class StateObservers
             observer.AttemptGranted(session, record);
     }
 
-    public void AttemptsRecalled(Func<OwnerSession, bool> isConcerned)
+    public void SendBarrierRaised(Func<OwnerSession, bool> isConcerned)
     {
         foreach (var observer in _observers)
-            observer.AttemptsRecalled(isConcerned);
+            observer.SendBarrierRaised(isConcerned);
     }
 
     public void SessionRenewed(LiveSession session)

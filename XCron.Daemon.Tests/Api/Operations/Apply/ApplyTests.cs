@@ -301,6 +301,6 @@ internal sealed class ApplyTests
 
         var pruned = await host.PostAsync("/xcron/apply", Request(Prune, Item("a", Daily)));
 
-        Assert.That((ChangesOf(pruned.Data), host.Recalls), Is.EqualTo(("delete b", 1)));
+        Assert.That((ChangesOf(pruned.Data), host.SendBarriers), Is.EqualTo(("delete b", 1)));
     }
 }

@@ -42,14 +42,14 @@ internal sealed class OnCallQueueTests
     [Test]
     public async Task Its_pause_is_journaled_waits_for_callbacks_and_is_taken_on_a_nearly_full_disk()
     {
-        var recalls = _host.Running.Host.Recalls;
+        var sendBarriers = _host.Running.Host.SendBarriers;
 
         await SetAsync("""{"name":"pay/limited","paused":true,"note":"the bank is down"}""");
 
         var change = (await _host.GetAsync("listChanges", "operate")).Data.GetProperty("changes")[0].GetRawText();
         using var _ = Assert.EnterMultipleScope();
         Assert.That(change, Does.Contain("\"action\":\"pause\"").And.Contain("the bank is down"));
-        Assert.That(_host.Running.Host.Recalls, Is.EqualTo(recalls + 1));
+        Assert.That(_host.Running.Host.SendBarriers, Is.EqualTo(sendBarriers + 1));
         Assert.That(CommandUrgency.Of(Replica.Proposed[^1]), Is.EqualTo(ProposalUrgency.Elevated));
     }
 

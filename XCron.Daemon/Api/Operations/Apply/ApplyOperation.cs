@@ -73,7 +73,7 @@ internal sealed class ApplyOperation(
         // also waits if nothing has changed: an earlier call whose response was lost may just have made the change.
         var mayStopAttempts = request.Prunes || request.Queues.Count > 0;
         if (result.Error is null && !request.IsDryRun && mayStopAttempts)
-            await state.AwaitRecalls(caller.Aborted);
+            await state.AwaitSendBarrier(caller.Aborted);
         return result;
 
         async Task<ApiResult<ApplyResponse>?> TimedTryAsync()

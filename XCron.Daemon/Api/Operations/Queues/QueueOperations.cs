@@ -83,7 +83,7 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
         if (state.ErrorOf(outcome, default) is { } error)
             return error;
         if (request.Paused)
-            await state.AwaitRecalls(caller.Aborted);
+            await state.AwaitSendBarrier(caller.Aborted);
 
         // This node has applied the command, so the queue exists unless another command has deleted it since.
         var warnings = SlotWarnings.OfQueue(settings.Slots, (int)request.MaxConcurrent);

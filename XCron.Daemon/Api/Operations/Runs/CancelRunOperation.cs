@@ -39,7 +39,7 @@ internal sealed class CancelRunOperation(StateAccess state, ApiSettings settings
         request.ExpireAtMs = settings.ExpireAtMs(request.NowMs);
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeCancel(request));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
-            await state.AwaitRecalls(caller.Aborted);
+            await state.AwaitSendBarrier(caller.Aborted);
         return state.ResultOf(new Subject { Task = key, IsOneRun = true }, outcome);
     }
 

@@ -66,7 +66,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             ?? await planner.RunAsync(FirstPass().Select(BulkItem.Of), CancellationToken.None)
             ?? await planner.RunAsync(SecondPass().Select(BulkItem.Of), CancellationToken.None);
         if (Action == PlanAction.Delete && !IsDryRun && (error is null || _tally.ChangedCount > 0))
-            await state.AwaitRecalls(CancellationToken.None);
+            await state.AwaitSendBarrier(CancellationToken.None);
 
         if (_pauses.AreDifferent)
         {

@@ -46,7 +46,7 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
             return WriteOutcome.Of(outcome)!;
 
         // Wait even if the task does not exist: an earlier request may have just deleted it, and its response was lost.
-        await state.AwaitRecalls(caller.Aborted);
+        await state.AwaitSendBarrier(caller.Aborted);
         return state.ResultOf(key, outcome, warnings);
     }
 

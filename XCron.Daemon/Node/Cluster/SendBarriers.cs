@@ -9,10 +9,10 @@ namespace XCron.Daemon.Node.Cluster;
 /// shows that it has. A process that is cut off cannot renew, but it loses its right to send after a while. There is no
 /// need to wait for this process, because it checks its own state right before it sends. Thread-safe.
 /// </summary>
-internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider time) : IStateObserver
+internal sealed class SendBarriers(ITaskReader tasks, OwnerSession self, TimeProvider time) : IStateObserver
 {
     private readonly Lock _gate = new();
-    private readonly List<Recall> _waiting = [];
+    private readonly List<SendBarrier> _waiting = [];
 
     /// <summary>
     /// Waits until every other process that may have such attempts has applied the deletes and pauses that this process
@@ -23,26 +23,26 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
     /// <param name="cancellationToken">Abandons the wait.</param>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        var recall = new Recall([.. tasks.Ownership.Live.Where(HasNotConfirmed)]);
-        if (recall.Sessions.Length == 0)
+        var barrier = new SendBarrier([.. tasks.Ownership.Live.Where(HasNotConfirmed)]);
+        if (barrier.Sessions.Length == 0)
             return;
 
         lock (_gate)
-            _waiting.Add(recall);
+            _waiting.Add(barrier);
         CheckWaiting();
         await using var late = time.CreateTimer(
-            static state => ((Recall)state!).Known.TrySetResult(),
-            recall, recall.Sessions.Max(static session => session.RenewalTimeout) * 5 / 8, Timeout.InfiniteTimeSpan);
+            static state => ((SendBarrier)state!).Known.TrySetResult(),
+            barrier, barrier.Sessions.Max(static session => session.RenewalTimeout) * 5 / 8, Timeout.InfiniteTimeSpan);
         await using var abandoned = cancellationToken.UnsafeRegister(
-            static (state, token) => ((Recall)state!).Known.TrySetCanceled(token), recall);
+            static (state, token) => ((SendBarrier)state!).Known.TrySetCanceled(token), barrier);
         try
         {
-            await recall.Known.Task;
+            await barrier.Known.Task;
         }
         finally
         {
             lock (_gate)
-                _waiting.Remove(recall);
+                _waiting.Remove(barrier);
         }
     }
 
@@ -52,29 +52,29 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
 
     public void StateReplaced() => CheckWaiting();
 
-    /// <summary>RecalledIndex is the log index of the latest command that recalled its attempts.</summary>
+    /// <summary>BarrierIndex is the log index of the latest command that stops its attempts.</summary>
     private bool HasNotConfirmed(LiveSession session) =>
-        session.Session != self && session.LastRenewal.Applied < session.RecalledIndex;
+        session.Session != self && session.LastRenewal.Applied < session.BarrierIndex;
 
     private void CheckWaiting()
     {
         var owners = tasks.Ownership;
         lock (_gate)
         {
-            foreach (var recall in _waiting)
+            foreach (var barrier in _waiting)
             {
-                if (Array.TrueForAll(recall.Sessions, session => KnowsOf(owners, session)))
-                    recall.Known.TrySetResult();
+                if (Array.TrueForAll(barrier.Sessions, session => KnowsOf(owners, session)))
+                    barrier.Known.TrySetResult();
             }
         }
     }
 
-    /// <summary>Whether the session has ended, or has applied the command that recalled its attempts.</summary>
-    private static bool KnowsOf(Ownership owners, LiveSession recalled) =>
-        owners.Find(recalled.Session.Node) is not { } live || live.Session != recalled.Session
-        || live.LastRenewal.Applied >= recalled.RecalledIndex;
+    /// <summary>Whether the session has ended, or has applied the command that stops its attempts.</summary>
+    private static bool KnowsOf(Ownership owners, LiveSession awaited) =>
+        owners.Find(awaited.Session.Node) is not { } live || live.Session != awaited.Session
+        || live.LastRenewal.Applied >= awaited.BarrierIndex;
 
-    private sealed record Recall(LiveSession[] Sessions)
+    private sealed record SendBarrier(LiveSession[] Sessions)
     {
         public TaskCompletionSource Known { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
