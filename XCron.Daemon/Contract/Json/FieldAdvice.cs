@@ -92,15 +92,15 @@ internal sealed class FieldAdvice(FieldTable root, FieldTable table, bool isQuer
     {
         var own = FieldGuesses.Of(table.Prefix + word);
         var rows = (own.Any() ? own : FieldGuesses.Of(word)).Where(guess => Find(guess.Target) is not null).ToArray();
-        var namesakes = PathsOfRoot()
+        var conflicts = PathsOfRoot()
             .Where(path => FieldGuesses.Plain(path[(path.IndexOf('.') + 1)..]) == word)
             .Select(path => new FieldGuess(word, path, GuessedValue.Same))
             .ToArray();
 
         // A field of the top level that is written inside an object is just misplaced.
-        if (Array.Find(namesakes, static guess => !guess.Target.Contains('.')) is { } misplaced && !own.Any())
+        if (Array.Find(conflicts, static guess => !guess.Target.Contains('.')) is { } misplaced && !own.Any())
             return [misplaced];
-        return rows.Length == 0 ? namesakes : rows.Concat(namesakes.Where(IsInThisObject));
+        return rows.Length == 0 ? conflicts : rows.Concat(conflicts.Where(IsInThisObject));
     }
 
     private IEnumerable<string> PathsOfRoot() => root.AllowedNames.Concat(

@@ -45,7 +45,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     public bool MayReplace => Pause is not null;
 
     /// <summary>The task of the cluster that a task of the file replaces, or null.</summary>
-    public TaskRecord? FindReplaced(TaskRecordMessage task) => MayReplace ? batch.Namesakes.Find(task) : null;
+    public TaskRecord? FindReplaced(TaskRecordMessage task) => MayReplace ? batch.ImportConflicts.Find(task) : null;
 
     /// <summary>The watched task of the cluster whose successes this definition follows, or null.</summary>
     public TaskRecord? FindJoined(EncodedDefinition definition)
@@ -128,8 +128,8 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     {
         foreach (var task in tasks)
         {
-            if (batch.Namesakes.FindRenamed(task.Item.Task) is { } namesake)
-                _renamed[NameOf(task.Item.Task)] = namesake;
+            if (batch.ImportConflicts.FindRenamed(task.Item.Task) is { } conflicting)
+                _renamed[NameOf(task.Item.Task)] = conflicting;
         }
     }
 
@@ -186,7 +186,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
             // The time of the backup and the ends of runs come from different clocks. So a success shortly before that
             // time may be missing from the backup too.
-            var upToDateUntilMs = batch.Namesakes.BackupMs - MaxClockOffsetMs;
+            var upToDateUntilMs = batch.ImportConflicts.BackupMs - MaxClockOffsetMs;
             restored = MissedSuccesses.Owe(restored, WithPredecessors(joined), due, upToDateUntilMs, nowMs);
             Expect(command, joined, isReplaced: false);
         }

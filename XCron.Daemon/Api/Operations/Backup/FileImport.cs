@@ -31,7 +31,7 @@ internal sealed class FileImport(
     private readonly ImportBatch _batch = new(settings, budget, target, report)
     {
         Needs = new(state, budget, isDryRun: target is DryRunTarget),
-        Namesakes = new(state, target),
+        ImportConflicts = new(state, target),
         MayUseAllSpareMemory = options.IsPaused,
         AcceptsDifferences = options.Replaces,
         NowMs = state.NowMs,
@@ -88,7 +88,7 @@ internal sealed class FileImport(
     private async Task SettleLossAsync()
     {
         var hasWrittenAll = target is not DryRunTarget && !options.IsPart && report.Error is null;
-        var backupMs = _batch.Namesakes.BackupMs;
+        var backupMs = _batch.ImportConflicts.BackupMs;
         var isBackup = backupMs != 0;
         if (!hasWrittenAll || !isBackup)
             return;
@@ -212,11 +212,11 @@ internal sealed class FileImport(
     {
         var item = content.Item!;
         _batch.Needs.NoteRead(item.Task);
-        _batch.Namesakes.NoteRead(item.Task);
+        _batch.ImportConflicts.NoteRead(item.Task);
 
         // The cluster has this task under another name. The log would find the name free, and both tasks would run. So
         // the line is refused here.
-        if (!options.Replaces && _batch.Namesakes.FindRenamed(item.Task) is not null)
+        if (!options.Replaces && _batch.ImportConflicts.FindRenamed(item.Task) is not null)
         {
             _batch.ReportResult(ResultCode.NameTaken, item, TaskLineKind.Instance, line);
             return null;
@@ -246,7 +246,7 @@ internal sealed class FileImport(
     private async Task WriteDeferredAsync()
     {
         List<DeferredTask> unit = [];
-        var isWholeBackup = _batch.Namesakes.BackupMs != 0 && !options.IsPart;
+        var isWholeBackup = _batch.ImportConflicts.BackupMs != 0 && !options.IsPart;
         foreach (var deferred in Deferred.InOrder(isWholeBackup).TakeWhile(_ => !report.HasStopped))
         {
             if (unit.Count > 0 && unit[0].Unit != deferred.Unit)
@@ -330,7 +330,7 @@ internal sealed class FileImport(
 
         _backupCounts = error is null ? new() : null;
         _batch.MayUseAllSpareMemory = true;
-        _batch.Namesakes.BackupMs = first.TimeMs;
+        _batch.ImportConflicts.BackupMs = first.TimeMs;
         _stillLost = first.Lost;
         if (error is not null)
         {

@@ -44,7 +44,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// <summary>Is notified of each task that is created.</summary>
     public required ImportedNeeds Needs { get; init; }
 
-    public required Namesakes Namesakes { get; init; }
+    public required ImportConflicts ImportConflicts { get; init; }
 
     /// <summary>
     /// Whether the import may use all of <see cref="SpareBytes"/>. That is so for a backup, and if the tasks get a
@@ -266,21 +266,22 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// </summary>
     private void RejectTask(int code, RestoreItem item, long line)
     {
-        var namesake = Namesakes.Find(item.Task);
+        var conflicting = ImportConflicts.Find(item.Task);
         var record = RestoredTask.RecordOf(item.Task, queue: null, target.Queues);
         if (record is { IsWatched: true, NextDueMs: not 0 } && record.Definition.Type == TaskType.Periodic)
         {
-            // The task also owes the times since the backup. If the backup is from Monday, and its namesake was created
-            // on Thursday, these are the times until Thursday. Without a namesake, they are those until now.
+            // The task also owes the times since the backup. If the backup is from Monday, and its conflicting task was
+            // created on Thursday, these are the times until Thursday. Without a conflicting task, they are those until
+            // now.
             var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
-            record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
+            record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, conflicting?.CreateTimeMs ?? NowMs));
         }
 
         var view = TaskRunsView.WithoutFailureLog(record);
         var unsettled = record.IsWatched ? view.DebtCount : view.Unsettled.Count(static time => time.HasFailed);
-        var isReplaceable = code == ResultCode.NameTaken && namesake is not null;
-        var error = isReplaceable && namesake!.Definition.Name != record.Definition.Name
-            ? Namesakes.RefuseRenamed(item.Task, namesake)
+        var isReplaceable = code == ResultCode.NameTaken && conflicting is not null;
+        var error = isReplaceable && conflicting!.Definition.Name != record.Definition.Name
+            ? ImportConflicts.RefuseRenamed(item.Task, conflicting)
             : ErrorOf(code, item);
         report.Reject(line, error, isReplaceable, unsettled);
     }

@@ -71,7 +71,8 @@ internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
     /// <summary>
     /// Rejects a line. The results of a batch come after the errors of later lines, so the errors are sorted.
     /// </summary>
-    /// <param name="isReplaceable">Whether an import with replace would let the task replace its namesake.</param>
+    /// <param name="isReplaceable">Whether an import with replace would let the task replace its conflicting
+    /// task.</param>
     /// <param name="unsettled">How many unsettled times are lost with the task.</param>
     public void Reject(long line, ApiError error, bool isReplaceable = false, long unsettled = 0)
     {

@@ -9,15 +9,15 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// For a periodic task in the file of an import, finds its namesake: the task of the cluster that does the same work
-/// under another id. For example, the cluster was lost on Monday, and the application declared "pay" again on Tuesday,
-/// before the backup was restored. Usually both tasks have the same name. If the application was upgraded or rolled
-/// back across a rename, one task has the former name of the other.
+/// For a periodic task in the file of an import, finds its conflicting task: the task of the cluster that does the same
+/// work under another id. For example, the cluster was lost on Monday, and the application declared "pay" again on
+/// Tuesday, before the backup was restored. Usually both tasks have the same name. If the application was upgraded or
+/// rolled back across a rename, one task has the former name of the other.
 /// </summary>
-internal sealed class Namesakes(StateAccess state, IImportTarget target)
+internal sealed class ImportConflicts(StateAccess state, IImportTarget target)
 {
     // The ids of the periodic tasks that were read from the file so far, and the names of those that are in a set. A
-    // task with one of these ids is no namesake, whatever name it has by now.
+    // task with one of these ids does not conflict, whatever name it has by now.
     private readonly HashSet<long> _readIds = [];
     private readonly HashSet<string> _readNames = new(StringComparer.Ordinal);
 
@@ -32,7 +32,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
         ImportRefusals.HasOtherName(task.Definition.View.Name, other.Definition.Name),
         ApiReason.NameTaken);
 
-    /// <summary>Remembers a task of the file, so that it is not taken for the namesake of another.</summary>
+    /// <summary>Records an imported task so that it is not treated as conflicting with another imported task.</summary>
     public void NoteRead(TaskRecordMessage task)
     {
         if (task.Definition.View.Type != TaskType.Periodic)
@@ -42,7 +42,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
             _readNames.Add(task.Definition.View.Name);
     }
 
-    /// <summary>The namesake under the same name or under another name, or null.</summary>
+    /// <summary>The conflicting task under the same name or under another name, or null.</summary>
     public TaskRecord? Find(TaskRecordMessage task)
     {
         var definition = task.Definition.View;
@@ -53,7 +53,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
     }
 
     /// <summary>
-    /// The namesake if it has another name, or null. Only the tasks of a set can have such a namesake.
+    /// The conflicting task if it has another name, or null. Only the tasks of a set can have such a conflicting task.
     /// </summary>
     public TaskRecord? FindRenamed(TaskRecordMessage task)
     {
@@ -72,7 +72,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
         var withNewerName = TasksByFormerName(set)[definition.Name].Select(target.Find);
         var withOlderName = task.FormerName.Length == 0 ? null : target.FindByName(task.FormerName);
         return withNewerName.Prepend(withOlderName).OfType<TaskRecord>()
-            .FirstOrDefault(candidate => CanBeRenamedNamesake(candidate, set));
+            .FirstOrDefault(candidate => CanBeRenamedConflict(candidate, set));
     }
 
     private static string SetOf(EncodedDefinition definition) => Encoding.UTF8.GetString(definition.Set);
@@ -87,7 +87,7 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
         return tasks;
     }
 
-    private bool CanBeRenamedNamesake(TaskRecord candidate, string set)
+    private bool CanBeRenamedConflict(TaskRecord candidate, string set)
     {
         if (!IsPeriodicAndNotFromFile(candidate) || SetOf(candidate.Definition) != set)
             return false;
