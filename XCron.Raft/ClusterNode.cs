@@ -40,7 +40,7 @@ public sealed class ClusterNode : IAsyncDisposable
     // Set by the start, in this order. The dispose waits for the start, and requests read the volatile ones.
     private volatile RaftDirectory? _directory;
     private volatile bool _hasUnfinishedRestore;
-    private volatile MemberStation? _station;
+    private volatile MembershipHost? _host;
     private volatile RaftNode? _node;
     private volatile Task _listening = Task.CompletedTask;
     private Meter? _gauges;
@@ -53,10 +53,10 @@ public sealed class ClusterNode : IAsyncDisposable
         options.ThrowIfInvalid(needsAddress: options.Peers.Count + options.Join.Count > 0);
         (_options, _memberOptions, _logger) = (options, MemberOptions.Of(options), LoggerOf(loggers));
         _trace = new ClusterTrace(_logger);
-        var transport = options.ToTransport(_addresses.Of, () => _station);
+        var transport = options.ToTransport(_addresses.Of, () => _host);
         _channels = new PeerChannels(_memberOptions, transport, _addresses, _trace)
         {
-            Members = () => _station?.Identity.Raft?.Membership,
+            Members = () => _host?.Identity.Raft?.Membership,
         };
         _machines = new KnownMachines(KnownHosts, AskForMembersAsync, transport);
         _transport = new GrpcRaftTransport(transport, _logger, _machines);
@@ -69,7 +69,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// Why this node rejects proposals and read barriers and runs no <see cref="LeaderService"/>, or null. <see
     /// cref="WhyNotReady"/> then says the same.
     /// </summary>
-    public Unfitness? Unfit => _station?.Fitness.Problem;
+    public Unfitness? Unfit => _host?.Fitness.Problem;
 
     /// <summary>The Raft node, with its status and leadership. Null until this node has found its cluster.</summary>
     public RaftNode? Node => _node;
@@ -78,31 +78,31 @@ public sealed class ClusterNode : IAsyncDisposable
     public string? WhyNotReady =>
         _stopping.IsCancellationRequested || Completion.IsCompleted || _node?.Completion.IsCompleted == true
             ? "the node has stopped"
-            : _station is { } station ? WithRefusal(station.WhyNotReady(StatusAfterStart)) : "starting";
+            : _host is { } host ? WithRefusal(host.WhyNotReady(StatusAfterStart)) : "starting";
 
     /// <summary>
     /// Not null while a node that first ran alone does not know whether it keeps its cluster. If you override <see
     /// cref="ClusterRules.IsEmpty"/>, add no data in this time, so that what the node tells others stays true.
     /// </summary>
-    public string? WhyUndecided => _station?.Lone.WhyUndecided;
+    public string? WhyUndecided => _host?.Lone.WhyUndecided;
 
     /// <summary>
     /// Not null while another cluster has a member at this node's address, and for a minute after its last call. This
     /// node may be that member after the loss of its disk. The text says what to do.
     /// </summary>
-    public string? WhySecondCluster => _station?.WhySecondCluster;
+    public string? WhySecondCluster => _host?.WhySecondCluster;
 
     /// <summary>The processes that have claimed a seat here for 10 s, and count for nothing. Usually empty.</summary>
-    public IReadOnlyList<SeatClaim> Claims => _station?.Claims.Lasting ?? [];
+    public IReadOnlyList<SeatClaim> Claims => _host?.Claims.Lasting ?? [];
 
     /// <summary>Whether this node stays out until an operator acts. <see cref="WhyNotReady"/> says more.</summary>
-    public Exclusion Exclusion => _station?.Exclusion ?? Exclusion.None;
+    public Exclusion Exclusion => _host?.Exclusion ?? Exclusion.None;
 
     /// <summary>
     /// Completes if this node gives up its own cluster (<see cref="ClusterRules.IsEmpty"/>). Dispose it then. If it is
     /// still empty and alone, call <see cref="RaftRecovery.Leave"/> and start anew. Valid after the start.
     /// </summary>
-    public Task Leaving => Station.Lone.Leaving;
+    public Task Leaving => Host.Lone.Leaving;
 
     /// <summary>Completes when the node has stopped. If it or its start fails, end the process.</summary>
     public Task Completion => _ended.Task;
@@ -112,11 +112,11 @@ public sealed class ClusterNode : IAsyncDisposable
     internal TimeProvider Time => _options.Raft.TimeProvider;
 
     /// <summary>Null while this node answers no other. After a failed restore, none may take it for new.</summary>
-    internal MemberStation? Answering =>
-        _stopping.IsCancellationRequested || _hasUnfinishedRestore ? null : _station;
+    internal MembershipHost? Answering =>
+        _stopping.IsCancellationRequested || _hasUnfinishedRestore ? null : _host;
 
     /// <summary>Null unless the node was started with an <see cref="IVersionedStateMachine"/>.</summary>
-    internal VersionRules? Versions => _station?.Identity.Rules as VersionRules;
+    internal VersionRules? Versions => _host?.Identity.Rules as VersionRules;
 
     internal ServerServiceDefinition[] Services =>
     [
@@ -130,7 +130,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <summary>Null while a request should wait for the start.</summary>
     private RaftNode? Running => _listening.IsCompleted ? _node : null;
 
-    private MemberStation Station => _station ?? throw new InvalidOperationException("The node has not started.");
+    private MembershipHost Host => _host ?? throw new InvalidOperationException("The node has not started.");
 
     /// <summary>
     /// Opens and locks the directory, and throws like <see cref="RaftDirectory.Open"/>. Next, serve <see
@@ -206,7 +206,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <exception cref="PeerCallException">There was no answer.</exception>
     public Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken = default) =>
         Member.IsAddressWithPort(address)
-            ? Task.Run(() => Station.IdentifyAsync(address, cancellationToken), cancellationToken)
+            ? Task.Run(() => Host.IdentifyAsync(address, cancellationToken), cancellationToken)
             : Task.FromException<NodeDescription>(new PeerCallException(NoAddress(address), refused: false));
 
     /// <summary>
@@ -279,7 +279,7 @@ public sealed class ClusterNode : IAsyncDisposable
         $"the address is \"{address}\"; must be host:port, with a port from 1 to 65535";
 
     private IEnumerable<string> KnownHosts() =>
-        [.. _station?.Identity.KnownHosts ?? [], .. _transport.PeerHosts, .. _options.Peers, .. _options.Join];
+        [.. _host?.Identity.KnownHosts ?? [], .. _transport.PeerHosts, .. _options.Peers, .. _options.Join];
 
     private Task<string[]?> AskForMembersAsync(string host) =>
         _channels.AskForMembersAsync(host, _memberOptions, Time, _stopping.Token);
@@ -306,7 +306,7 @@ public sealed class ClusterNode : IAsyncDisposable
                 Addresses = _addresses,
             };
             _hasUnfinishedRestore = directory.HasUnfinishedRestore;
-            _station = new MemberStation(
+            _host = new MembershipHost(
                 identity, _memberOptions, start.Dialer, new Seat(directory.Disk, _memberOptions, _trace),
                 new AdmissionMark(directory.Disk, _trace), Time, new Random(_options.Raft.Seed), _trace);
             return _starting = BackgroundTasks.RunDetached(() => RunAsync(directory, start, cancellationToken));
@@ -319,21 +319,21 @@ public sealed class ClusterNode : IAsyncDisposable
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
             var formed = directory.InitialMembership;
-            start.Transport.Origin = await Station.PrepareAsync(directory, either.Token).ConfigureAwait(false);
+            start.Transport.Origin = await Host.PrepareAsync(directory, either.Token).ConfigureAwait(false);
             var node = await RaftNode.StartNodeAsync(
-                directory, _options.Raft, start.StateMachine, start.Transport, _logger, Station.Fitness,
+                directory, _options.Raft, start.StateMachine, start.Transport, _logger, Host.Fitness,
                 start.EnsuresEmptyState, either.Token).ConfigureAwait(false);
             var access = new NodeAccess(node, start.Transport, directory.InitialMembership!.Epoch);
             if (start.Transport == _transport) // no other cluster can call on the transport of a test
-                _listening = Station.ListenAsync(access, either.Token);
+                _listening = Host.ListenAsync(access, either.Token);
 
             // Before the loops, because they ask the rules at once, and those may read Node.
             _node = node;
             _gauges = NodeGauges.Observe(() => node.Status, () => node.SnapshotAge);
-            Task[] loops = [.. Station.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
+            Task[] loops = [.. Host.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
             _loops = SuperviseAsync(node, [.. loops, RaiseVersionAsync(node, access)]);
             if (formed is not null)
-                Station.WarnOfNewPeers(formed, access.Membership);
+                Host.WarnOfNewPeers(formed, access.Membership);
             await _listening.ConfigureAwait(false);
         }
         catch (Exception failure) when (!cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
@@ -362,7 +362,7 @@ public sealed class ClusterNode : IAsyncDisposable
                 continue;
 
             var failure = ended.Exception?.InnerException ?? new TaskCanceledException(ended);
-            Station.Seat.Failed(failure);
+            Host.Seat.Failed(failure);
             _ended.TrySetException(failure);
             await _stopping.CancelAsync().ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
@@ -391,8 +391,8 @@ public sealed class ClusterNode : IAsyncDisposable
         if (action == MemberRequest.Types.Action.Add && !Member.IsAddressWithPort(address))
             return Task.FromResult<MemberOutcome>(new MemberOutcome.Refused(NoAddress(address)));
 
-        return _station is { } station
-            ? Task.Run(() => station.ChangeAsync(action, address, cancellationToken), CancellationToken.None)
+        return _host is { } host
+            ? Task.Run(() => host.ChangeAsync(action, address, cancellationToken), CancellationToken.None)
             : Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
     }
 

@@ -121,17 +121,17 @@ public sealed record ClusterOptions
     internal ClusterOptions WithOwnLists() => this with { Peers = [.. Peers], Join = [.. Join] };
 
     /// <param name="locate">See <see cref="GrpcTransportOptions.Locate"/>.</param>
-    /// <param name="station">Is told of callers that do not belong. Returns null before the start.</param>
+    /// <param name="host">Is told of callers that do not belong. Returns null before the start.</param>
     internal GrpcTransportOptions ToTransport(
-        Func<Member, string> locate, Func<MemberStation?>? station = null) => new()
+        Func<Member, string> locate, Func<MembershipHost?>? host = null) => new()
     {
         Secrets = Secrets,
         PeerTls = PeerTls,
         Locate = locate,
-        CalledByOther = call => station?.Invoke()?.CalledByOther(call),
-        CalledBeforeStart = call => station?.Invoke()?.CalledBeforeStart(call),
-        Claimed = (id, from) => station?.Invoke()?.Claimed(id, from),
-        Rules = () => station?.Invoke()?.Identity.Rules,
+        CalledByOther = call => host?.Invoke()?.CalledByOther(call),
+        CalledBeforeStart = call => host?.Invoke()?.CalledBeforeStart(call),
+        Claimed = (id, from) => host?.Invoke()?.Claimed(id, from),
+        Rules = () => host?.Invoke()?.Identity.Rules,
         Terms = Terms,
         TimeProvider = Raft.TimeProvider,
     };

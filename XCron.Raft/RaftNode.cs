@@ -309,7 +309,7 @@ public sealed class RaftNode : IAsyncDisposable
         await StopAsync().ConfigureAwait(false);
     }
 
-    /// <summary>For a simulation, which turns the stations of the node itself, and never disposes it.</summary>
+    /// <summary>For a simulation, which turns the executors of the node itself, and never disposes it.</summary>
     internal static RaftNode WithoutThreads(NodeAssembly node, RaftOptions options) =>
         new(node, options, new Waits(options.TimeProvider, staysInContext: true), new(), NullLogger.Instance);
 

@@ -31,15 +31,15 @@ internal sealed class ListHistoryTests : IDisposable
     {
         _store = new SqliteStore(_folder.FullName);
         var (time, second) = (new WorldTime(() => _world!.Clock), TimeSpan.FromSeconds(1));
-        var station = new HistoryWriter(
+        var executor = new HistoryWriter(
             _store, new(), default, static () => HistoryNode.Cluster, second, time, NullLogger.Instance);
-        _world = new JobWorld(version, adapt: parts => parts with { PastRuns = new(station, second, time) })
+        _world = new JobWorld(version, adapt: parts => parts with { PastRuns = new(executor, second, time) })
         {
             Respond = static call => Task.FromResult<HttpStatusCode?>(
                 call.Task.Contains("bad", StringComparison.Ordinal) ? HttpStatusCode.BadGateway : HttpStatusCode.OK),
             User = "ann",
         };
-        _world.Log.Observe(station.Recorder);
+        _world.Log.Observe(executor.Recorder);
     }
 
     public void Dispose()

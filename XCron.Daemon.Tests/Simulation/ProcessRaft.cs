@@ -6,7 +6,7 @@ using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>The node of the log as the daemon's stations see it.</summary>
+/// <summary>The node of the log as the daemon's executors see it.</summary>
 internal sealed class ProcessRaft(NodeId self) : ILocalNode
 {
     private RaftNode? _node;
@@ -36,7 +36,7 @@ internal sealed class ProcessRaft(NodeId self) : ILocalNode
     public bool IsDiskFull => IsAttached && Status.Disk is DiskHealth.Low or DiskHealth.Scarce or DiskHealth.Full;
 
     /// <summary>Set before the node is attached.</summary>
-    public MemberStation Members { get; set; } = null!;
+    public MembershipHost Members { get; set; } = null!;
 
     public string? WhyNotReady => Members.WhyNotReady(IsAttached ? Status : null);
 

@@ -36,7 +36,7 @@ internal sealed class SchedulerProcess : IDisposable
     private readonly SimulationWorld _world;
     private readonly ProcessClock _clock;
     private readonly SimulatedDialer _dialer;
-    private readonly ProcessStations _stations;
+    private readonly ProcessExecutors _executors;
     private readonly List<Task> _loops = [];
     private readonly long _gainedAtStartMs;
 
@@ -52,16 +52,16 @@ internal sealed class SchedulerProcess : IDisposable
         _dialer = new SimulatedDialer(machine.Id, world);
         Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
         State.Observe(world.PastRuns.NewWitness());
-        _dialer.Station = Raft.Members = MembersOf(Scheduler.Session);
+        _dialer.Host = Raft.Members = MembersOf(Scheduler.Session);
         _transport = new DaemonTransport(
             machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
         var options = RaftOptionsOf(random);
         Node = BuildNode(options);
-        _stations = new ProcessStations(Node, Context, machine.Clock, world.Time, random)
+        _executors = new ProcessExecutors(Node, Context, machine.Clock, world.Time, random)
         {
             DiskLatencyMs = () => machine.DiskLatencyMs,
         };
-        machine.Disk.Meanwhile = _stations.Threads.Meanwhile;
+        machine.Disk.Meanwhile = _executors.Threads.Meanwhile;
         Context.Do(() => _loops.AddRange(Raft.Attach(RaftNode.WithoutThreads(Node, options), _transport)));
         Context.Do(() => _loops.AddRange(Scheduler.Start(CancellationToken.None)));
     }
@@ -102,9 +102,9 @@ internal sealed class SchedulerProcess : IDisposable
     {
         get
         {
-            if (Context.HasWork || _stations.HasWork)
+            if (Context.HasWork || _executors.HasWork)
                 return 0;
-            var nextMs = Math.Min(_clock.NextDueMs, _stations.NextDueMs);
+            var nextMs = Math.Min(_clock.NextDueMs, _executors.NextDueMs);
             return Math.Min(nextMs, _timingDueMs);
         }
     }
@@ -117,7 +117,7 @@ internal sealed class SchedulerProcess : IDisposable
         {
             did |= _clock.FireDue();
             did |= Context.Drain();
-            did |= _stations.Turn();
+            did |= _executors.Turn();
             if (did || nowMs >= _timingDueMs)
                 did |= TurnTiming(nowMs);
             did |= Context.Drain();
@@ -204,7 +204,7 @@ internal sealed class SchedulerProcess : IDisposable
         LongestSleepMs = _world.Timeouts.LongestSleepMs,
     };
 
-    private MemberStation MembersOf(OwnerSession session) => new(
+    private MembershipHost MembersOf(OwnerSession session) => new(
         new PeerIdentity(_machine.Id, _machine.Address, [])
         {
             InitialMembership = _machine.Told is null ? _world.Initial : null,
@@ -237,10 +237,10 @@ internal sealed class SchedulerProcess : IDisposable
 
     private NodeAssembly BuildNode(RaftOptions options)
     {
-        var state = new WatchedState(State, _world.Witness) { Meanwhile = () => _stations?.Threads.Meanwhile() };
+        var state = new WatchedState(State, _world.Witness) { Meanwhile = () => _executors?.Threads.Meanwhile() };
         var building = NodeAssembly.BuildAsync(
             _machine.Disk, _machine.Told ?? _world.Initial, _machine.Id, options, state, _transport,
-            work => _stations.Background.Add(work), NullLogger.Instance, default);
+            work => _executors.Background.Add(work), NullLogger.Instance, default);
         return building.IsCompleted
             ? building.Result
             : throw new InvalidOperationException("A simulated start has nothing to wait for.");

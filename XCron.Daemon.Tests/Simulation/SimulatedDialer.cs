@@ -16,10 +16,10 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPeerDialer, IMemberDialer
 {
     /// <summary>That of the calling process; null in quarantine.</summary>
-    public MemberStation? Station { get; set; }
+    public MembershipHost? Host { get; set; }
 
     public Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken) =>
-        Station!.IdentifyAsync(address, cancellationToken);
+        Host!.IdentifyAsync(address, cancellationToken);
 
     public Task<IdentifyReply> IdentifyAsync(
         string address, IdentifyRequest request, CancellationToken cancellationToken) =>

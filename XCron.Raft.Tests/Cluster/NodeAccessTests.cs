@@ -16,7 +16,7 @@ internal sealed class NodeAccessTests
     public bool A_node_is_not_needed_if_every_majority_has_the_committed_entries_without_it(
         string voters, string outgoing, string complete)
     {
-        var status = new StationCluster(1).Nodes[0].Raft.Status with
+        var status = new ExecutorCluster(1).Nodes[0].Raft.Status with
         {
             Membership = Make.Joint(Numbers(voters), Numbers(outgoing)),
             Commit = Make.At(9),
@@ -34,7 +34,7 @@ internal sealed class NodeAccessTests
     public long Acknowledgements_count_for_a_member_only_if_they_came_from_its_address(string from)
     {
         var peer = new PeerStatus(Make.Id(2), Make.At(9), TimeSpan.Zero) { Address = from };
-        var status = new StationCluster(1).Nodes[0].Raft.Status with { Peers = [peer] };
+        var status = new ExecutorCluster(1).Nodes[0].Raft.Status with { Peers = [peer] };
 
         return NodeAccess.AcknowledgedBy(status, new(Make.Id(2), "node2:1")).Value;
     }
@@ -42,7 +42,7 @@ internal sealed class NodeAccessTests
     [Test]
     public void A_node_keeps_the_epoch_that_it_has_joined_while_its_log_has_an_older_one()
     {
-        var node = new StationCluster(1).Nodes[0];
+        var node = new ExecutorCluster(1).Nodes[0];
 
         Assert.That(new NodeAccess(node.Raft, node.Transport!, leastEpoch: 2).Epoch, Is.EqualTo(2));
     }

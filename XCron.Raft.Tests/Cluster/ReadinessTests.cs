@@ -27,23 +27,23 @@ internal sealed class ReadinessTests
     [TestCase(3999, "catching up: applied 3999 of 5000")]
     public void One_that_has_far_more_to_apply_than_it_has_applied_is_not_ready(long applied, string? why) =>
         Assert.That(
-            MemberStation.WhyNotInStep(Follower with { Applied = new LogIndex(applied) }), Is.EqualTo(why));
+            MembershipHost.WhyNotInStep(Follower with { Applied = new LogIndex(applied) }), Is.EqualTo(why));
 
     [Test]
     public void One_that_installs_a_snapshot_is_not_ready_however_little_it_lacks() =>
         Assert.That(
-            MemberStation.WhyNotInStep(Follower with { InstallingSnapshot = new LogIndex(5001) }),
+            MembershipHost.WhyNotInStep(Follower with { InstallingSnapshot = new LogIndex(5001) }),
             Is.EqualTo("catching up: applied 5000, installing the snapshot of 5001"));
 
     [TestCase(0, "catching up: this node is new, and is getting the state from the leader")]
     [TestCase(5001, "catching up: applied 5000, installing the snapshot of 5001")]
     public void A_new_one_that_hears_the_leader_is_not_called_removed(long snapshot, string why) => Assert.That(
-        MemberStation.WhyNotInStep(Follower with { Self = new NodeId(3), InstallingSnapshot = new(snapshot) }),
+        MembershipHost.WhyNotInStep(Follower with { Self = new NodeId(3), InstallingSnapshot = new(snapshot) }),
         Is.EqualTo(why));
 
     [Test]
     public void One_that_was_removed_says_so_and_not_that_the_cluster_has_no_leader() =>
         Assert.That(
-            MemberStation.WhyNotInStep(Follower with { Self = new NodeId(3), Leader = NodeId.None }),
+            MembershipHost.WhyNotInStep(Follower with { Self = new NodeId(3), Leader = NodeId.None }),
             Is.EqualTo("this node is not a member of its cluster: it was removed, or it has not joined yet"));
 }

@@ -29,7 +29,7 @@ internal sealed class MemberServiceTests
     public async Task SetUp()
     {
         var identity = new PeerIdentity(Server, _options.Address, PeerHosts);
-        var station = new MemberStation(
+        var host = new MembershipHost(
             identity, _options, new InMemoryDialer(), new Seat(new MemoryDisk(), _options, Traces.None),
             new AdmissionMark(new MemoryDisk(), Traces.None),
             TimeProvider.System, new Random(1), Traces.None);
@@ -41,7 +41,7 @@ internal sealed class MemberServiceTests
         builder.Services.AddGrpc();
         _app = builder.Build();
         var gate = new GrpcRaftTransport(new() { Secrets = _options.Secrets }).Gate;
-        _app.MapGrpcService(ClusterPeer.BindService(new MemberService(_options.Secrets, gate, () => station)));
+        _app.MapGrpcService(ClusterPeer.BindService(new MemberService(_options.Secrets, gate, () => host)));
         await _app.StartAsync();
         _address = new Uri(_app.Urls.Single()).Authority;
         _channels = new PeerChannels(_options, new(), new(), Traces.None);

@@ -128,7 +128,7 @@ internal sealed class UntrustedCallerTests : IAsyncDisposable
     public async Task A_transport_without_a_cluster_node_trusts_the_members_that_its_peer_lists(
         CancellationToken cancellationToken)
     {
-        var cluster = new StationCluster(2);
+        var cluster = new ExecutorCluster(2);
         var (behind, ahead) = (cluster.Nodes[0].Process!, cluster.Nodes[1].Process!);
         var (transport, address) = await StartTransportAsync(behind, IPAddress.Parse(Stranger));
         var (other, otherAddress) = await StartTransportAsync(ahead, IPAddress.Loopback);

@@ -12,7 +12,7 @@ internal sealed class HandshakeTests
 {
     private const string Secret = "the secret of the tests";
 
-    private readonly NodeAssembly _host = new StationCluster(1).Nodes[0].Process!;
+    private readonly NodeAssembly _host = new ExecutorCluster(1).Nodes[0].Process!;
 
     [Test]
     public void Who_belongs_to_the_cluster_may_speak() =>

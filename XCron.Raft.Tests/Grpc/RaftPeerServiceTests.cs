@@ -30,7 +30,7 @@ internal sealed class RaftPeerServiceTests
     [Test]
     public void Every_kind_of_call_needs_the_secret()
     {
-        var host = new StationCluster(1).Nodes[0].Process!;
+        var host = new ExecutorCluster(1).Nodes[0].Process!;
         var service = ServiceOf(host);
         var hello = Handshake.EnvelopeOf(host, host.Self, "another secret");
         var snapshot = new FetchSnapshotRequest { Hello = hello.Hello, From = host.Self.Value, To = host.Self.Value };
@@ -55,7 +55,7 @@ internal sealed class RaftPeerServiceTests
     [TestCase(3, ExpectedResult = 0)]
     public async Task<int> A_stream_delivers_only_messages_of_the_node_that_has_opened_it(int sender)
     {
-        var host = new StationCluster(3).Nodes[0].Process!;
+        var host = new ExecutorCluster(3).Nodes[0].Process!;
         var hello = new Envelope { From = 2, To = host.Self.Value, Hello = Handshake.HelloOf(host, Secret) };
         var requests = new Script<Envelope>(hello, WireCodec.Encode(Say.Heartbeat(sender, to: 1, term: 5)));
 
@@ -70,7 +70,7 @@ internal sealed class RaftPeerServiceTests
     public async Task<int> A_locked_node_without_peers_hears_only_a_node_that_it_has_just_removed(
         bool hasPeers, bool hasLane)
     {
-        var host = new StationCluster(3).Nodes[0].Process!;
+        var host = new ExecutorCluster(3).Nodes[0].Process!;
         var hello = new Envelope { From = 2, To = host.Self.Value, Hello = Handshake.HelloOf(host, Secret) };
         var requests = new Script<Envelope>(hello, WireCodec.Encode(Say.Heartbeat(2, to: 1, term: 5)));
         var portLock = new PortLock(static () => true, _ => hasLane);

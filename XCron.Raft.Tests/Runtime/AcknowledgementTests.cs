@@ -6,14 +6,14 @@ namespace XCron.Raft.Tests.Runtime;
 /// <summary>In a cluster of two, the leader commits only what the disk of its follower has. That disk hangs.</summary>
 internal sealed class AcknowledgementTests
 {
-    private StationCluster _cluster = null!;
+    private ExecutorCluster _cluster = null!;
     private SimulatedNode _leader = null!;
     private SimulatedNode _follower = null!;
 
     [SetUp]
     public void SetUp()
     {
-        _cluster = new StationCluster(2);
+        _cluster = new ExecutorCluster(2);
         _leader = _cluster.Elect();
         _cluster.Run(100);
         _follower = _cluster.Nodes.Single(node => node != _leader);

@@ -7,7 +7,7 @@ internal sealed class ApplyStallTests
     [TestCase(1)]
     public void A_leader_hands_over_to_the_voter_whose_state_machine_works(int place)
     {
-        var cluster = new StationCluster(3);
+        var cluster = new ExecutorCluster(3);
         var leader = cluster.Elect();
         var well = cluster.Nodes.Where(node => node != leader).ElementAt(place);
         foreach (var node in cluster.Nodes)
@@ -23,7 +23,7 @@ internal sealed class ApplyStallTests
     [Test]
     public void A_command_that_hangs_on_every_node_causes_no_election()
     {
-        var cluster = new StationCluster(3);
+        var cluster = new ExecutorCluster(3);
         var leader = cluster.Elect();
         var term = leader.Process!.Loop.Core.Term;
         foreach (var node in cluster.Nodes)
@@ -38,7 +38,7 @@ internal sealed class ApplyStallTests
     [Test]
     public void A_node_whose_state_machine_works_again_can_take_over()
     {
-        var cluster = new StationCluster(2);
+        var cluster = new ExecutorCluster(2);
         for (var i = 0; i < 2; i++)
         {
             var leader = cluster.Elect();

@@ -10,7 +10,7 @@ internal sealed class BoundProposalTests
 
     private static readonly ProposeOutcome TermEnded = new ProposeOutcome.Rejected(RejectReason.TermEnded);
 
-    private StationCluster _cluster = null!;
+    private ExecutorCluster _cluster = null!;
     private SimulatedNode _leader = null!;
     private SimulatedNode[] _others = null!;
     private Term _term;
@@ -18,7 +18,7 @@ internal sealed class BoundProposalTests
     [SetUp]
     public void SetUp()
     {
-        _cluster = new StationCluster(3);
+        _cluster = new ExecutorCluster(3);
         _leader = _cluster.Elect();
         _others = [.. _cluster.Nodes.Where(node => node != _leader)];
         _term = _leader.Process!.Loop.Core.Term;

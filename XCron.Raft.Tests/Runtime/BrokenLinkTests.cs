@@ -6,7 +6,7 @@ namespace XCron.Raft.Tests.Runtime;
 /// <summary>Nodes that cannot open connections to others. The election timeout is 200 ms.</summary>
 internal sealed class BrokenLinkTests
 {
-    private StationCluster _cluster = null!;
+    private ExecutorCluster _cluster = null!;
     private RaftCore _first = null!;
 
     // The first leader, and then the followers.
@@ -27,7 +27,7 @@ internal sealed class BrokenLinkTests
 
         _cluster.Run(5000);
 
-        Assert.That(_nodes.Select(node => StationCluster.StatusOf(node).Term), Is.All.EqualTo(term.Next));
+        Assert.That(_nodes.Select(node => ExecutorCluster.StatusOf(node).Term), Is.All.EqualTo(term.Next));
         foreach (var outcome in served.Select(place => _cluster.Propose(_nodes[place - '0'])))
             Assert.That(_cluster.RunUntil(() => outcome() is ProposeOutcome.Applied));
     }
@@ -53,11 +53,11 @@ internal sealed class BrokenLinkTests
     {
         var random = new Random(seed);
         Break(5, string.Join(' ', Enumerable.Range(0, 7).Select(_ => $"{random.Next(5)}{random.Next(5)}")), 4000);
-        var term = _nodes.Max(node => StationCluster.StatusOf(node).Term);
+        var term = _nodes.Max(node => ExecutorCluster.StatusOf(node).Term);
 
         _cluster.Run(3000);
 
-        Assert.That(_nodes.Max(node => StationCluster.StatusOf(node).Term), Is.EqualTo(term));
+        Assert.That(_nodes.Max(node => ExecutorCluster.StatusOf(node).Term), Is.EqualTo(term));
     }
 
     [Test]
@@ -99,7 +99,7 @@ internal sealed class BrokenLinkTests
     /// <returns>The term of the first leader.</returns>
     private Term Break(int voters, string links, long forMs = 400)
     {
-        _cluster = new StationCluster(voters);
+        _cluster = new ExecutorCluster(voters);
         var leader = _cluster.Elect();
         (_first, _nodes) = (leader.Process!.Loop.Core, [.. _cluster.Nodes.OrderBy(node => node != leader)]);
         var term = _first.Term;

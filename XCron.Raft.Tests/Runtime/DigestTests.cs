@@ -7,7 +7,7 @@ namespace XCron.Raft.Tests.Runtime;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class DigestTests
 {
-    private StationCluster _cluster = null!;
+    private ExecutorCluster _cluster = null!;
 
     // The first leader, and then the followers.
     private SimulatedNode[] _nodes = [];
@@ -76,7 +76,8 @@ internal sealed class DigestTests
         Assert.That(_nodes[1].Start, Throws.TypeOf<StateDivergedException>().With.Message.Contains("earlier process"));
     }
 
-    private static string? WhyNotReady(SimulatedNode node) => MemberStation.WhyNotInStep(StationCluster.StatusOf(node));
+    private static string? WhyNotReady(SimulatedNode node) =>
+        MembershipHost.WhyNotInStep(ExecutorCluster.StatusOf(node));
 
     private static void Change(SimulatedNode node, int state) => node.Machine.Apply(
         [new(node.Machine.Applied, new(1), new KeyValueCommand(1000 + state, 0, 0, null).Encode(0))],
@@ -84,7 +85,7 @@ internal sealed class DigestTests
 
     private void Start(int voters)
     {
-        _cluster = new StationCluster(voters, new SimulationPlan { Seed = 1, HasDigests = true });
+        _cluster = new ExecutorCluster(voters, new SimulationPlan { Seed = 1, HasDigests = true });
         var leader = _cluster.Elect();
         _nodes = [.. _cluster.Nodes.OrderBy(node => node != leader)];
     }

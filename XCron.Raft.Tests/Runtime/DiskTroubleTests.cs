@@ -3,7 +3,7 @@ using XCron.Raft.Tests.Simulation;
 
 namespace XCron.Raft.Tests.Runtime;
 
-/// <summary>A node of one whose disk gives trouble: the real stations on a simulated disk, turned by hand.</summary>
+/// <summary>A node of one whose disk gives trouble: the real executors on a simulated disk, turned by hand.</summary>
 internal sealed class DiskTroubleTests
 {
     private VirtualTime _time = null!;
@@ -153,7 +153,7 @@ internal sealed class DiskTroubleTests
         };
     }
 
-    /// <summary>Turns every station often enough that nothing is left to do.</summary>
+    /// <summary>Turns every executor often enough that nothing is left to do.</summary>
     private void Turn()
     {
         for (var i = 0; i < 40; i++)

@@ -14,14 +14,14 @@ internal sealed class FarBehindTests
     [TestCase(true)]
     public void A_follower_far_behind_a_busy_leader_arrives(bool linkBreaks)
     {
-        var cluster = new StationCluster(3, ManySnapshots);
+        var cluster = new ExecutorCluster(3, ManySnapshots);
         var leader = cluster.Elect();
         var behind = cluster.Nodes.First(node => node != leader);
         Cut(cluster, behind);
         Write(cluster, leader, count: 300);
-        var snapshotsBefore = StationCluster.StatusOf(leader).SnapshotIndex;
+        var snapshotsBefore = ExecutorCluster.StatusOf(leader).SnapshotIndex;
         Assert.That(
-            snapshotsBefore, Is.GreaterThan(StationCluster.StatusOf(behind).LastIndex), "only a snapshot helps");
+            snapshotsBefore, Is.GreaterThan(ExecutorCluster.StatusOf(behind).LastIndex), "only a snapshot helps");
 
         cluster.Network.HealAll();
         var rounds = 0;
@@ -37,13 +37,13 @@ internal sealed class FarBehindTests
         }
 
         Assert.That(HasArrived(leader, behind), $"after {rounds} rounds of writes");
-        Assert.That(StationCluster.StatusOf(leader).SnapshotIndex, Is.GreaterThan(snapshotsBefore), "it was busy");
+        Assert.That(ExecutorCluster.StatusOf(leader).SnapshotIndex, Is.GreaterThan(snapshotsBefore), "it was busy");
     }
 
     private static bool HasArrived(SimulatedNode leader, SimulatedNode behind) =>
-        StationCluster.StatusOf(leader).Applied - StationCluster.StatusOf(behind).Applied < 20;
+        ExecutorCluster.StatusOf(leader).Applied - ExecutorCluster.StatusOf(behind).Applied < 20;
 
-    private static void Write(StationCluster cluster, SimulatedNode leader, int count)
+    private static void Write(ExecutorCluster cluster, SimulatedNode leader, int count)
     {
         for (var i = 0; i < count; i++)
         {
@@ -52,7 +52,7 @@ internal sealed class FarBehindTests
         }
     }
 
-    private static void Cut(StationCluster cluster, SimulatedNode behind)
+    private static void Cut(ExecutorCluster cluster, SimulatedNode behind)
     {
         foreach (var other in cluster.Nodes.Where(node => node != behind))
         {

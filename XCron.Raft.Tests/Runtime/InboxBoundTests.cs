@@ -3,16 +3,16 @@ using XCron.Raft.Tests.Simulation;
 
 namespace XCron.Raft.Tests.Runtime;
 
-/// <summary>No rate of proposals, messages or reads breaks what the stations count on.</summary>
+/// <summary>No rate of proposals, messages or reads breaks what the executors count on.</summary>
 internal sealed class InboxBoundTests
 {
-    private StationCluster _cluster = null!;
+    private ExecutorCluster _cluster = null!;
     private SimulatedNode _node = null!;
 
     [SetUp]
     public void SetUp()
     {
-        _cluster = new StationCluster(1, new SimulationPlan { Seed = 1, MaxUncommittedBytes = 1 << 30 });
+        _cluster = new ExecutorCluster(1, new SimulationPlan { Seed = 1, MaxUncommittedBytes = 1 << 30 });
         _node = _cluster.Elect();
     }
 

@@ -59,23 +59,23 @@ internal sealed class InboxTests
     public async Task Posters_and_the_thread_work_in_turns_and_lose_no_job(CancellationToken token)
     {
         const int Jobs = 20_000;
-        var station = new SummingStation();
-        station.Start(static failure => Assert.Fail(failure.ToString()));
+        var executor = new SummingExecutor();
+        executor.Start(static failure => Assert.Fail(failure.ToString()));
 
         await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Task.Run(() =>
         {
             for (var job = 0; job < Jobs; job++)
-                Assert.That(station.Post(1));
+                Assert.That(executor.Post(1));
         }, token)));
-        while (station.Sum < 3 * Jobs || !station.HasWorkedOnPoster)
+        while (executor.Sum < 3 * Jobs || !executor.HasWorkedOnPoster)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, token);
-            station.Post(0);
+            executor.Post(0);
         }
 
-        await station.StopAsync();
+        await executor.StopAsync();
 
-        Assert.That((station.Sum, station.Overlaps), Is.EqualTo((3 * Jobs, 0)));
+        Assert.That((executor.Sum, executor.Overlaps), Is.EqualTo((3 * Jobs, 0)));
     }
 
     [Test]
@@ -83,16 +83,17 @@ internal sealed class InboxTests
     public async Task A_failure_in_a_borrowed_turn_ends_the_station_and_not_the_poster(CancellationToken token)
     {
         var failed = new TaskCompletionSource<Exception>();
-        var station = new SummingStation { FailsOnPoster = true };
-        station.Start(failed.SetResult);
+        var executor = new SummingExecutor { FailsOnPoster = true };
+        executor.Start(failed.SetResult);
 
-        while (station.Post(0))
+        while (executor.Post(0))
             await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, token);
 
         Assert.That(await failed.Task, Is.TypeOf<InvalidOperationException>());
     }
 
-    private sealed class SummingStation() : Station<int>("sums", 1 << 20, new LoopClock(TimeProvider.System))
+    private sealed class SummingExecutor()
+        : SingleThreadExecutor<int>("sums", 1 << 20, new LoopClock(TimeProvider.System))
     {
         private int _working;
 

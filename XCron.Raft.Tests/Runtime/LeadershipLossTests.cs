@@ -13,7 +13,7 @@ internal sealed class LeadershipLossTests
     [Test]
     public void On_a_leader_that_is_cut_off_proposals_end_as_unknown_and_later_ones_as_rejected()
     {
-        var cluster = new StationCluster(3);
+        var cluster = new ExecutorCluster(3);
         var leader = cluster.Elect();
         var applied = cluster.Propose(leader);
         Assert.That(cluster.RunUntil(() => applied() is not null));
@@ -25,7 +25,7 @@ internal sealed class LeadershipLossTests
 
         var before = cluster.NowMs;
         var waiting = Enumerable.Range(0, 10).Select(_ => cluster.Propose(leader)).ToArray();
-        Assert.That(cluster.RunUntil(() => StationCluster.StatusOf(leader).Role != RaftRole.Leader));
+        Assert.That(cluster.RunUntil(() => ExecutorCluster.StatusOf(leader).Role != RaftRole.Leader));
         var ledFor = cluster.NowMs - before;
         var late = cluster.Propose(leader);
         Assert.That(cluster.RunUntil(() => late() is not null));
@@ -43,7 +43,7 @@ internal sealed class LeadershipLossTests
     public void A_node_that_lives_and_reaches_a_majority_gets_every_proposal_applied([Range(1, 12)] int seed)
     {
         var random = new Random(seed);
-        var cluster = new StationCluster(seed % 2 == 0 ? 3 : 5, Patient);
+        var cluster = new ExecutorCluster(seed % 2 == 0 ? 3 : 5, Patient);
         for (var round = 0; round < 6; round++)
         {
             var leader = cluster.Elect();
@@ -74,7 +74,7 @@ internal sealed class LeadershipLossTests
     [Test]
     public void What_was_under_way_when_the_leader_died_is_applied_once_under_the_next()
     {
-        var cluster = new StationCluster(3);
+        var cluster = new ExecutorCluster(3);
         var leader = cluster.Elect();
         var others = cluster.Nodes.Where(node => node != leader).ToArray();
         var waiting = new List<Func<ProposeOutcome?>>();
@@ -92,7 +92,7 @@ internal sealed class LeadershipLossTests
         Assert.That(others.Select(node => node.Machine.HasNoDoubles), Is.All.True);
     }
 
-    private static void Harm(StationCluster cluster, SimulatedNode victim, int kind)
+    private static void Harm(ExecutorCluster cluster, SimulatedNode victim, int kind)
     {
         if (kind == 0)
             victim.Kill();

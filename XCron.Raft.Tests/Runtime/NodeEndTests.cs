@@ -25,7 +25,7 @@ internal sealed class NodeEndTests
     [Test]
     public void A_proposal_in_the_batch_that_stops_the_node_gets_an_outcome()
     {
-        var cluster = new StationCluster(3);
+        var cluster = new ExecutorCluster(3);
         var leader = cluster.Elect();
         leader.Process!.Superseded(epoch: 9);
         var outcome = cluster.Propose(leader);

@@ -10,14 +10,14 @@ namespace XCron.Raft.Tests.Runtime;
 /// </summary>
 internal sealed class OpenChangesTests
 {
-    private StationCluster _cluster = null!;
+    private ExecutorCluster _cluster = null!;
     private SimulatedNode _leader = null!;
     private SimulatedNode[] _followers = [];
 
     [SetUp]
     public void SetUp()
     {
-        _cluster = new StationCluster(3);
+        _cluster = new ExecutorCluster(3);
         _leader = _cluster.Elect();
         _cluster.Run(100);
         _followers = [.. _cluster.Nodes.Where(node => node != _leader)];
@@ -76,7 +76,7 @@ internal sealed class OpenChangesTests
     {
         var (target, other) = (_followers[0], _followers[1]);
         _cluster.Network.Cut(_leader.Id, target.Id);
-        var transfer = StationCluster.Call(_leader, raft => raft.TransferLeadershipAsync(target.Id));
+        var transfer = ExecutorCluster.Call(_leader, raft => raft.TransferLeadershipAsync(target.Id));
         _cluster.Run(10);
 
         _leader.Process!.Deliver(Say.Heartbeat(NumberOf(other), NumberOf(_leader), _leader.Raft.Status.Term.Value + 1));
@@ -88,7 +88,7 @@ internal sealed class OpenChangesTests
     public async Task A_transfer_has_failed_if_the_node_stops_or_its_time_is_over([Values] bool stops)
     {
         _cluster.Network.Cut(_leader.Id, _followers[0].Id);
-        var transfer = StationCluster.Call(_leader, raft => raft.TransferLeadershipAsync(_followers[0].Id));
+        var transfer = ExecutorCluster.Call(_leader, raft => raft.TransferLeadershipAsync(_followers[0].Id));
         _cluster.Run(10);
 
         if (stops)
@@ -105,7 +105,7 @@ internal sealed class OpenChangesTests
 
     private Task<ChangeOutcome> AddLearner()
     {
-        var change = StationCluster.Call(_leader, static raft => raft.AddLearnerAsync(new(Make.Id(9), "node9:1")));
+        var change = ExecutorCluster.Call(_leader, static raft => raft.AddLearnerAsync(new(Make.Id(9), "node9:1")));
         _cluster.Run(50);
         Assert.That(_leader.Raft.Status.Membership.Find(Make.Id(9)), Is.Not.Null, "the change is in the log");
         return change;

@@ -100,7 +100,7 @@ internal sealed class PersistentStateTests
     [Test]
     public void A_committed_command_waits_for_the_disk_of_the_node()
     {
-        var cluster = new StationCluster(3, Persistent);
+        var cluster = new ExecutorCluster(3, Persistent);
         var leader = cluster.Elect();
         var slow = cluster.Nodes.First(node => node != leader);
         slow.DiskSpeed = 0;
@@ -119,7 +119,7 @@ internal sealed class PersistentStateTests
     [Test]
     public void No_snapshot_is_taken_while_the_state_is_ahead_of_the_commit_index()
     {
-        var cluster = new StationCluster(3, Persistent);
+        var cluster = new ExecutorCluster(3, Persistent);
         var node = cluster.Elect();
         var outcome = cluster.Propose(node);
         Assert.That(cluster.RunUntil(() => outcome() is not null));

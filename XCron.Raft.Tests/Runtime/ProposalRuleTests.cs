@@ -185,7 +185,7 @@ internal sealed class ProposalRuleTests
     [Test]
     public void A_busy_leader_gathers_proposals_for_two_milliseconds_at_most_and_an_idle_one_not_at_all()
     {
-        var cluster = new StationCluster(3);
+        var cluster = new ExecutorCluster(3);
         var leader = cluster.Elect();
         var loop = leader.Process!.Loop;
 

@@ -8,13 +8,13 @@ internal sealed class ReadBarrierTests
     [Test]
     public async Task It_fails_if_the_state_machine_does_not_catch_up_in_time()
     {
-        var cluster = new StationCluster(1);
+        var cluster = new ExecutorCluster(1);
         var node = cluster.Elect();
         node.ApplyHangs = true;
         cluster.Propose(node);
         cluster.Run(100);
 
-        var read = StationCluster.Call(node, static raft => raft.ReadBarrierAsync().AsTask());
+        var read = ExecutorCluster.Call(node, static raft => raft.ReadBarrierAsync().AsTask());
 
         Assert.That(await cluster.Finish(read), Is.False);
     }
@@ -22,7 +22,7 @@ internal sealed class ReadBarrierTests
     [Test]
     public async Task It_fails_if_the_loop_has_already_stopped()
     {
-        var node = new StationCluster(1).Elect();
+        var node = new ExecutorCluster(1).Elect();
 
         await node.Process!.Loop.StopAsync();
 

@@ -108,7 +108,7 @@ internal sealed class SnapshotTriggerTests
     [Test]
     public void The_log_between_the_last_two_snapshots_is_kept_for_the_fallback()
     {
-        var cluster = new StationCluster(1, new() { Seed = 1, SnapshotLogBytes = 1 << 30, CachedLogBytes = 1 });
+        var cluster = new ExecutorCluster(1, new() { Seed = 1, SnapshotLogBytes = 1 << 30, CachedLogBytes = 1 });
         var node = cluster.Elect();
         for (var command = 1; command <= 40; command++)
         {

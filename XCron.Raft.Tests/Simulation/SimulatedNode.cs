@@ -5,7 +5,7 @@ namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
 /// A machine of the simulated cluster: its disk outlives its process. The process is the real node, assembled without
-/// threads; the simulation turns its stations.
+/// threads; the simulation turns its executors.
 /// </summary>
 internal sealed class SimulatedNode(
     NodeId id,
@@ -228,12 +228,12 @@ internal sealed class SimulatedNode(
 
     private bool IsQuick() => random.Next(3) != 0;
 
-    /// <summary>A station that does not finish keeps its batch, and later jobs wait for the next one.</summary>
-    private static bool Turn<TJob>(Station<TJob> station, bool finishes)
+    /// <summary>An executor that does not finish keeps its batch, and later jobs wait for the next one.</summary>
+    private static bool Turn<TJob>(SingleThreadExecutor<TJob> executor, bool finishes)
     {
-        var hasWork = station.TakeBatch();
+        var hasWork = executor.TakeBatch();
         if (finishes)
-            station.RunOnce();
+            executor.RunOnce();
         return hasWork;
     }
 }

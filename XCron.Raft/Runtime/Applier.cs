@@ -8,7 +8,7 @@ namespace XCron.Raft.Runtime;
 /// Owns the state machine. Applies committed entries, completes proposals and reads, restores snapshots, and starts new
 /// ones. All of these are jobs in one inbox, so they never run at the same time.
 /// </summary>
-internal sealed class Applier : Station<ApplierJob>
+internal sealed class Applier : SingleThreadExecutor<ApplierJob>
 {
     // The core limits the entries that it hands out before OnApplied, and the batches of readers are limited too.
     private const int Capacity = 1 << 16;

@@ -8,7 +8,7 @@ namespace XCron.Raft.Runtime;
 /// data and tries again. Any other failure stops the node. The next segment is created in advance. If this fails, disk
 /// space is low, but there is still room in the current segment.
 /// </summary>
-internal sealed class LogWriter : Station<LogWriterJob>
+internal sealed class LogWriter : SingleThreadExecutor<LogWriterJob>
 {
     private const int Capacity = 1 << 16; // the loop lets nothing in that asks for more long before
     private const int FullDiskRetryMs = 400;
@@ -150,7 +150,7 @@ internal readonly record struct LogWriterJob(Effect.Write? Write, LogIndex Compa
 /// delay the loop and the writer.
 /// </summary>
 internal sealed class EntryReader(WriteAheadLog log, Func<NodeInput, bool> tell)
-    : Station<Effect.LoadEntries>("entry reader", Capacity)
+    : SingleThreadExecutor<Effect.LoadEntries>("entry reader", Capacity)
 {
     private const int Capacity = 1024; // one for each peer is outstanding at most
 

@@ -8,7 +8,7 @@ namespace XCron.Raft.Runtime;
 /// Owns the core. Passes inputs and the time to the core, and performs the actions that it returns. Never waits for a
 /// disk, a peer or the application.
 /// </summary>
-internal sealed class NodeLoop : Station<NodeInput>
+internal sealed class NodeLoop : SingleThreadExecutor<NodeInput>
 {
     private const int Capacity = 1 << 18;
 

@@ -104,12 +104,12 @@ public sealed class TestNode<TState>
             await (await FindAsync(address, cancellationToken).ConfigureAwait(false))
                 .AnswerAsync(request.Clone(), cancellationToken).ConfigureAwait(false);
 
-        private async Task<MemberStation> FindAsync(string address, CancellationToken cancellationToken)
+        private async Task<MembershipHost> FindAsync(string address, CancellationToken cancellationToken)
         {
             await network.WaitAsync(cancellationToken).ConfigureAwait(false);
             var other = self._cluster.Nodes.FirstOrDefault(node => node.Address == address && node.IsRunning);
-            return other?.Node.Answering is { } station && !self._cluster.IsCut(self.Address, address)
-                ? station
+            return other?.Node.Answering is { } host && !self._cluster.IsCut(self.Address, address)
+                ? host
                 : throw new PeerCallException($"{address}: no answer", refused: false);
         }
     }

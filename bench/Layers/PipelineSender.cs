@@ -24,16 +24,16 @@ internal sealed class PipelineSender : ILayeredSender, IReplica, IFiringMetrics
     private readonly Lock _applying = new();
     private readonly TaskCompletionSource _recorded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Layer _layer;
-    private readonly FiringPipeline _station;
+    private readonly FiringPipeline _executor;
     private int _unrecorded;
 
     public PipelineSender(Layer layer, int runs, string url)
     {
         (_layer, _unrecorded) = (layer, runs);
         var time = TimeProvider.System;
-        _station = new FiringPipeline(
+        _executor = new FiringPipeline(
             _state, this, static () => true, Self, new FiringOptions(), time, this, NullLogger.Instance, seed: 1);
-        _state.Observe(_station);
+        _state.Observe(_executor);
         Apply(TaskCommands.EncodeRenew(new RenewSession
         {
             Session = SessionMessage.Of(Self), Proposed = 1, HoldMs = 2000, OwnerTimeoutMs = 2000, SlowestMs = 1,
@@ -41,7 +41,7 @@ internal sealed class PipelineSender : ILayeredSender, IReplica, IFiringMetrics
         }));
 
         // The first turns read the whole state. Later, they would offer runs again whose results were left out.
-        while (_station.TurnTiming() == 0)
+        while (_executor.TurnTiming() == 0)
         {
         }
 
@@ -64,16 +64,16 @@ internal sealed class PipelineSender : ILayeredSender, IReplica, IFiringMetrics
 
     public async Task SendAllAsync()
     {
-        _station.StartLoops();
+        _executor.StartLoops();
         if (_layer >= Layer.Claim)
-            _station.StartTiming();
-        var ended = await Task.WhenAny(_recorded.Task, _station.Failure, Task.Delay(Patience, TimeProvider.System));
+            _executor.StartTiming();
+        var ended = await Task.WhenAny(_recorded.Task, _executor.Failure, Task.Delay(Patience, TimeProvider.System));
         await ended;
         if (ended != _recorded.Task)
-            throw new TimeoutException($"{_layer}: {_unrecorded} runs have no result. {_station.Figures}");
+            throw new TimeoutException($"{_layer}: {_unrecorded} runs have no result. {_executor.Figures}");
     }
 
-    public ValueTask DisposeAsync() => _station.DisposeAsync();
+    public ValueTask DisposeAsync() => _executor.DisposeAsync();
 
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {

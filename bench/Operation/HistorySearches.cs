@@ -27,16 +27,16 @@ internal static class HistorySearches
     {
         var (folder, cluster) = (Directory.CreateTempSubdirectory("xcron-bench-"), Guid.NewGuid());
         var store = new SqliteStore(folder.FullName);
-        var station = new HistoryWriter(
+        var executor = new HistoryWriter(
             store, new() { MaxBytes = 1L << 40 }, default, () => cluster, Second, Time, NullLogger.Instance);
         var (name, writing) = (TaskLoad.RandomName(), TimeSpan.Zero);
         for (var row = 0; row < rows; row++)
         {
-            Record(station.Recorder, row, row == 0 ? name : TaskLoad.RandomName());
+            Record(executor.Recorder, row, row == 0 ? name : TaskLoad.RandomName());
             if ((row + 1) % RowsInTurn != 0)
                 continue;
             var start = Time.GetTimestamp();
-            await station.TurnAsync(CancellationToken.None);
+            await executor.TurnAsync(CancellationToken.None);
             writing += Time.GetElapsedTime(start);
             if (row + 1 == rows / 10 || row + 1 == rows)
                 Print($"{row + 1:N0} rows: this process has {Environment.WorkingSet / 1e6:N0} MB");
@@ -44,12 +44,12 @@ internal static class HistorySearches
 
         var bytes = store.List().Sum(static file => file.Bytes);
         Print($"  {(double)bytes / rows:N0} bytes and {writing.TotalMicroseconds / rows:N1} µs for each row");
-        var reader = new HistoryReader(station, Second, Time);
+        var reader = new HistoryReader(executor, Second, Time);
         await SearchAsync(reader, "the oldest name", new() { Name = name });
         await SearchAsync(reader, "a page of failures", new() { Status = HistoryStatus.Failed });
         await SearchAsync(reader, "a prefix that no name has", new() { NamePrefix = "pay/" });
         await SearchAsync(reader, "a part of the oldest name", new() { Part = name.Split('/')[1] });
-        await station.DisposeAsync();
+        await executor.DisposeAsync();
         folder.Delete(recursive: true);
     }
 

@@ -20,9 +20,9 @@ internal sealed class BackupLoopTests : IDisposable
     private readonly ManualResetEventSlim _diskWorks = new(true);
     private readonly TaskCompletionSource _hangs = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _reserveBytes;
-    private BackupLoop _station;
+    private BackupLoop _executor;
 
-    public BackupLoopTests() => _station = Start();
+    public BackupLoopTests() => _executor = Start();
 
     private string[] Files => [.. new DirectoryInfo(_folder).GetFiles().Select(static file => file.Name).Order()];
 
@@ -38,7 +38,7 @@ internal sealed class BackupLoopTests : IDisposable
     public async Task An_empty_cluster_writes_none_and_its_first_task_is_saved_at_once()
     {
         await TurnAsync();
-        Assert.That((Files.Length, _station.Figures.Works), Is.EqualTo((0, true)));
+        Assert.That((Files.Length, _executor.Figures.Works), Is.EqualTo((0, true)));
 
         await CreateAsync();
         await TurnAsync();
@@ -51,7 +51,7 @@ internal sealed class BackupLoopTests : IDisposable
         {
             Assert.That(restored.Data.GetProperty("created").GetInt32(), Is.EqualTo(1));
             Assert.That(Files[0], Does.EndWith("-00000001-20270115T080000Z.jsonl.gz"));
-            Assert.That(_station.Figures.Newest, Is.EqualTo(_clock.GetUtcNow()));
+            Assert.That(_executor.Figures.Newest, Is.EqualTo(_clock.GetUtcNow()));
             if (!OperatingSystem.IsWindows())
                 Assert.That(File.GetUnixFileMode(path), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
         }
@@ -64,7 +64,7 @@ internal sealed class BackupLoopTests : IDisposable
         await TurnAsync();
         for (var restart = 0; restart < 3; restart++)
         {
-            _station = Start();
+            _executor = Start();
             await TurnAsync(HourMs / 4);
         }
 
@@ -81,7 +81,7 @@ internal sealed class BackupLoopTests : IDisposable
         await TurnAsync(HourMs);
 
         _clock.Set(_clock.NowMs - (10_000 * HourMs));
-        _station = Start();
+        _executor = Start();
         await TurnAsync();
 
         Assert.That(Numbers, Is.EqualTo([2, 3]));
@@ -118,12 +118,12 @@ internal sealed class BackupLoopTests : IDisposable
         await TurnAsync(HourMs);
         await TurnAsync(retryMs - 1);
         await TurnAsync(1);
-        Assert.That(_station.Figures, Has.Property("Failures").EqualTo(2).And.Property("Error").Contain(cause));
+        Assert.That(_executor.Figures, Has.Property("Failures").EqualTo(2).And.Property("Error").Contain(cause));
         Assert.That(Numbers, Is.EqualTo([1]));
 
         (_reserveBytes, _api.Replica.HasBarrier) = (0, true);
         await TurnAsync(retryMs);
-        Assert.That((_station.Figures.Failures, Numbers.Length), Is.EqualTo((0, 2)));
+        Assert.That((_executor.Figures.Failures, Numbers.Length), Is.EqualTo((0, 2)));
     }
 
     [Test]
@@ -137,10 +137,10 @@ internal sealed class BackupLoopTests : IDisposable
             await _hangs.Task;
             _clock.Advance((long)BackupDeadline.MaxSilence.TotalMilliseconds);
             await turn;
-            Assert.That(_station.Figures.Failures, Is.EqualTo(failures));
+            Assert.That(_executor.Figures.Failures, Is.EqualTo(failures));
         }
 
-        Assert.That(_station.Figures.Error, Does.Contain("no progress for 60 s"));
+        Assert.That(_executor.Figures.Error, Does.Contain("no progress for 60 s"));
         _diskWorks.Set();
         await TurnAsync();
         Assert.That(Numbers, Is.EqualTo([1]));
@@ -154,7 +154,7 @@ internal sealed class BackupLoopTests : IDisposable
 
         await TurnAsync();
 
-        Assert.That(_station.Figures, Has.Property("Failures").EqualTo(1).And.Property("Error").Not.Contain(Prefix));
+        Assert.That(_executor.Figures, Has.Property("Failures").EqualTo(1).And.Property("Error").Not.Contain(Prefix));
         Assert.That(Files, Is.Empty);
     }
 
@@ -164,7 +164,7 @@ internal sealed class BackupLoopTests : IDisposable
     private Task TurnAsync(long afterMs = 0)
     {
         _clock.Advance(afterMs);
-        return _station.TurnAsync(CancellationToken.None);
+        return _executor.TurnAsync(CancellationToken.None);
     }
 
     private BackupLoop Start() => new(

@@ -46,12 +46,12 @@ internal sealed class DeferredMailsTests
         Assert.That(AlertAddress.TryParse("smtp://mail.test?from=x@a.test&to=full@a.test,ops@a.test", out var address));
         var self = new OwnerSession(new(1), 1);
         log.AssignAll(self);
-        var station = new AlertLoop(
+        var executor = new AlertLoop(
             log.Tasks, new MemoryProposer(log), self, new AlertOptions { To = [address!] }, figures, SendAsync, clock,
             NullLogger.Instance);
 
-        await station.TestAsync(address!, stopping.Token);
-        var running = station.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
+        await executor.TestAsync(address!, stopping.Token);
+        var running = executor.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
         await ThreeLooksAsync();
         Assert.That(retried.Task.IsCompleted, Is.False, "five minutes have not passed");
         clock.Skip(TimeSpan.FromMinutes(5));

@@ -224,12 +224,12 @@ internal sealed class NodeFinderTests
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var (turns, said) = (0, new List<string>());
         var figures = new SetCluster(Self.Node) { OnCheck = Fail };
-        var station = new AlertLoop(
+        var executor = new AlertLoop(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), TimeProvider.System,
             new Listener<AlertLoop>(said));
 
-        await station.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
+        await executor.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
 
         Assert.That(turns, Is.EqualTo(3));
         Assert.That(said.Single(), Does.StartWith("Listing the alert addresses failed"));
@@ -246,14 +246,14 @@ internal sealed class NodeFinderTests
     public async Task An_address_gets_at_most_ten_test_messages_a_minute()
     {
         var figures = new SetCluster();
-        var station = new AlertLoop(
+        var executor = new AlertLoop(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), _clock, NullLogger.Instance);
         for (var i = 0; i < 10; i++)
-            Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Not.Null);
-        Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Null);
+            Assert.That(await executor.TestAsync(executor.Addresses[0], CancellationToken.None), Is.Not.Null);
+        Assert.That(await executor.TestAsync(executor.Addresses[0], CancellationToken.None), Is.Null);
         _clock.Advance(61_000);
-        Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Not.Null);
+        Assert.That(await executor.TestAsync(executor.Addresses[0], CancellationToken.None), Is.Not.Null);
     }
 
     [Test]

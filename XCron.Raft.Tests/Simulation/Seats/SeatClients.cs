@@ -16,7 +16,7 @@ internal sealed class SeatClients(SeatWorld world)
         var machine = world.Random.GetItems<SeatMachine>([.. world.Machines, .. world.Clones], 1)[0];
 
         // A second cluster often stays empty for a while.
-        if (machine.Process is { Raft: not null, Station.Fitness.AgainstProposals: null } process
+        if (machine.Process is { Raft: not null, Host.Fitness.AgainstProposals: null } process
             && (process.Cluster == world.Witness.Main || world.Random.Next(8) == 0))
             process.Run(world.Random.Next(3) == 0 ? () => ReadAsync(process) : () => WriteAnyAsync(process));
         world.Agenda.After(world.Random.Next(1, MaxGapMs), Begin);
@@ -42,7 +42,7 @@ internal sealed class SeatClients(SeatWorld world)
     }
 
     /// <summary>A copy may have taken its seat while the write was on its way.</summary>
-    private static bool HasHeldSeat(SeatProcess process) => process.Station.Seat.Notes.Asked.IsEmpty;
+    private static bool HasHeldSeat(SeatProcess process) => process.Host.Seat.Notes.Asked.IsEmpty;
 
     private Task<bool> WriteAnyAsync(SeatProcess process) => WriteAsync(process, isLarge: world.Random.Next(20) == 0);
 

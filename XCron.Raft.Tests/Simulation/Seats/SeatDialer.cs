@@ -8,15 +8,15 @@ internal sealed class SeatDialer(SeatProcess self, SeatWorld world) : IMemberDia
 {
     public Task<IdentifyReply> IdentifyAsync(
         string address, IdentifyRequest request, CancellationToken cancellationToken) =>
-        CallAsync(address, there => Task.FromResult(there.Station.Answer(request)), cancellationToken);
+        CallAsync(address, there => Task.FromResult(there.Host.Answer(request)), cancellationToken);
 
     public Task<MemberReply> ChangeMembersAsync(
         string address, MemberRequest request, CancellationToken cancellationToken) => CallAsync(
-        self.Station.Identity.Addresses.Of(address),
+        self.Host.Identity.Addresses.Of(address),
         there => self.Raft is { } raft
-            && KnownMembership.StrangerOf(there.Station.Identity.Reply(), raft.Membership, null) is { } stranger
+            && KnownMembership.StrangerOf(there.Host.Identity.Reply(), raft.Membership, null) is { } stranger
             ? throw PeerCallException.OfStranger(address, stranger)
-            : there.Station.AnswerAsync(request.Clone(), CancellationToken.None),
+            : there.Host.AnswerAsync(request.Clone(), CancellationToken.None),
         cancellationToken);
 
     private async Task<T> CallAsync<T>(

@@ -9,7 +9,7 @@ using XCron.Raft.Tests.Cluster;
 namespace XCron.Raft.Tests.Simulation.Seats;
 
 /// <summary>
-/// One process from its start with any directory: the product's <see cref="MemberStation"/> and node, wired as <see
+/// One process from its start with any directory: the product's <see cref="MembershipHost"/> and node, wired as <see
 /// cref="ClusterNode"/> and the daemon wire them, without threads.
 /// </summary>
 internal sealed class SeatProcess
@@ -21,7 +21,7 @@ internal sealed class SeatProcess
     private readonly SeatDialer _dialer;
     private readonly List<Task> _loops = [];
     private NodeAssembly? _node;
-    private ProcessStations? _stations;
+    private ProcessExecutors? _executors;
     private VouchSearch? _quarantine;
 
     public SeatProcess(SeatMachine machine, SeatWorld world)
@@ -42,7 +42,7 @@ internal sealed class SeatProcess
             Rules = new Rules(this, world),
         };
         _dialer = new SeatDialer(this, world);
-        Station = new MemberStation(
+        Host = new MembershipHost(
             identity, _options, _dialer, new Seat(machine.Disk, _options, Traces.None),
             new AdmissionMark(machine.Disk, Traces.None), _clock, new Random(world.Random.Next()), Traces.None);
         Transport = new SeatTransport(this, world);
@@ -57,13 +57,13 @@ internal sealed class SeatProcess
 
     public ProcessContext Context { get; } = new();
 
-    public MemberStation Station { get; }
+    public MembershipHost Host { get; }
 
     public SeatTransport Transport { get; }
 
     public KeyValueMachine State { get; }
 
-    public NodeId Id => Station.Identity.Self;
+    public NodeId Id => Host.Identity.Self;
 
     /// <summary>Null until the node runs.</summary>
     public RaftNode? Node { get; private set; }
@@ -80,7 +80,7 @@ internal sealed class SeatProcess
     /// <summary>A process in quarantine does not open the port for its peers.</summary>
     public bool Listens => IsAlive && _quarantine is null;
 
-    public string? WhyNotReady => _quarantine?.WaitsFor ?? Station.WhyNotReady(Node?.Status);
+    public string? WhyNotReady => _quarantine?.WaitsFor ?? Host.WhyNotReady(Node?.Status);
 
     /// <summary>Not null if the process has ended for a reason that the product has words for.</summary>
     public Exception? Exit { get; private set; }
@@ -88,9 +88,9 @@ internal sealed class SeatProcess
     /// <summary>Not null if the process wants its directory set aside, and to start again.</summary>
     public Func<RaftRecovery, RecoveryOutcome>? NewDirectory { get; private set; }
 
-    public long NextDueMs => Context.HasWork || _stations is { HasWork: true }
+    public long NextDueMs => Context.HasWork || _executors is { HasWork: true }
         ? 0
-        : Math.Min(Math.Min(_clock.NextDueMs, Transport.NextDueMs), _stations?.NextDueMs ?? long.MaxValue);
+        : Math.Min(Math.Min(_clock.NextDueMs, Transport.NextDueMs), _executors?.NextDueMs ?? long.MaxValue);
 
     public void Die()
     {
@@ -109,7 +109,7 @@ internal sealed class SeatProcess
             Context.Do(() =>
             {
                 did = _clock.FireDue() | Context.Drain() | Transport.Turn();
-                did |= _stations?.Turn() ?? Context.Drain();
+                did |= _executors?.Turn() ?? Context.Drain();
             });
             if (_loops.Find(static loop => loop.IsFaulted) is { } failed)
                 ExceptionDispatchInfo.Throw(failed.Exception!.InnerException!);
@@ -118,11 +118,11 @@ internal sealed class SeatProcess
         catch (Exception failure) when (
             failure is FormationException or LogDivergedException or LogDamagedException { IsOutdated: true })
         {
-            Station.Seat.Failed(failure);
+            Host.Seat.Failed(failure);
             Exit = failure;
         }
 
-        if (Raft is { Membership.Members.Length: 1 } && Station.Lone.Leaving.IsCompleted && State.Commands.Count == 0)
+        if (Raft is { Membership.Members.Length: 1 } && Host.Lone.Leaving.IsCompleted && State.Commands.Count == 0)
             NewDirectory = static recovery => recovery.Leave();
         return did;
     }
@@ -131,7 +131,7 @@ internal sealed class SeatProcess
     {
         try
         {
-            Transport.Origin = await Station.PrepareAsync(directory, CancellationToken.None);
+            Transport.Origin = await Host.PrepareAsync(directory, CancellationToken.None);
         }
         catch (LogDamagedException)
         {
@@ -151,16 +151,16 @@ internal sealed class SeatProcess
         };
         var node = _node = await NodeAssembly.BuildAsync(
             Machine.Disk, directory.InitialMembership!, Id, options, State, Transport,
-            work => _stations!.Background.Add(work), NullLogger.Instance, CancellationToken.None);
+            work => _executors!.Background.Add(work), NullLogger.Instance, CancellationToken.None);
         directory.MarkLogBegun();
-        _stations = new ProcessStations(node, Context, _hardware, _world.Time, _world.Random)
+        _executors = new ProcessExecutors(node, Context, _hardware, _world.Time, _world.Random)
         {
             DiskLatencyMs = FlushMs, WatchLoop = turn => _world.Witness.Watch(this, turn),
         };
-        Machine.Disk.Meanwhile = State.Meanwhile = _stations.Threads.Meanwhile;
+        Machine.Disk.Meanwhile = State.Meanwhile = _executors.Threads.Meanwhile;
         Node = RaftNode.WithoutThreads(node, options);
         Raft = new NodeAccess(Node, Transport, directory.InitialMembership!.Epoch);
-        _loops.AddRange([.. Station.Start(Raft, CancellationToken.None), .. Raft.Watch(CancellationToken.None)]);
+        _loops.AddRange([.. Host.Start(Raft, CancellationToken.None), .. Raft.Watch(CancellationToken.None)]);
     }
 
     private int FlushMs() => Machine.SlowFlush.UntilMs > _world.NowMs ? Machine.SlowFlush.Ms : _world.Random.Next(4);

@@ -65,7 +65,7 @@ internal sealed class SeatSimulation
     {
         World.Tell("the faults end");
         World.Heal();
-        if (World.Clones.Any(static clone => clone.Process?.Station.Exclusion == Exclusion.Unreached))
+        if (World.Clones.Any(static clone => clone.Process?.Host.Exclusion == Exclusion.Unreached))
             World.Witness.Count(SeatEvent.CloneWaits);
         foreach (var machine in World.Machines)
         {
@@ -160,14 +160,14 @@ internal sealed class SeatSimulation
             && World.Resolve(ghost.Address) is null)
         {
             World.Tell($"{ghost.Address} is removed");
-            process.Run(() => process.Station.ChangeAsync(MemberRequest.Types.Action.Remove, ghost.Address, default));
+            process.Run(() => process.Host.ChangeAsync(MemberRequest.Types.Action.Remove, ghost.Address, default));
         }
     }
 
     /// <summary>A clone keeps a moved node from starting, because it looks like the original.</summary>
     private void StopNamedClones()
     {
-        var named = World.Machines.SelectMany(static machine => machine.Process?.Station.Claims.Lasting ?? []);
+        var named = World.Machines.SelectMany(static machine => machine.Process?.Host.Claims.Lasting ?? []);
         foreach (var clone in named.Select(claim => World.Resolve(claim.From)).Intersect(World.Clones).ToArray())
         {
             World.Tell($"{clone!.RealAddress} is stopped");

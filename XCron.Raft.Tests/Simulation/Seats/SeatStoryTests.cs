@@ -218,12 +218,12 @@ internal sealed class SeatStoryTests
             Write(first);
 
         World.Heal();
-        Until(() => first.Process!.Station.WhySecondCluster is not null);
+        Until(() => first.Process!.Host.WhySecondCluster is not null);
         Assert.That(first.IsReady, Is.False);
 
         Array.ForEach(others, static other => other.Kill());
-        Assert.That(World.GoOnUntil(() => first.Process!.Station.WhySecondCluster is null, 59_000), Is.False);
-        Until(() => first is { IsReady: true, Process.Station.WhySecondCluster: null });
+        Assert.That(World.GoOnUntil(() => first.Process!.Host.WhySecondCluster is null, 59_000), Is.False);
+        Until(() => first is { IsReady: true, Process.Host.WhySecondCluster: null });
     }
 
     [Test]
@@ -274,7 +274,7 @@ internal sealed class SeatStoryTests
         var last = DirectoryExamination.Examine(b.Disk).Last;
 
         b.Start();
-        Until(() => b.Process?.Station.Exclusion == Exclusion.Diverged);
+        Until(() => b.Process?.Host.Exclusion == Exclusion.Diverged);
 
         Assert.That(b.Process!.WhyNotReady, Does.Contain("may hold changes").And.Contain("two leaders"));
         Assert.That(DirectoryExamination.Examine(b.Disk).Last, Is.EqualTo(last));
@@ -320,11 +320,11 @@ internal sealed class SeatStoryTests
         Assert.That(c.Process!.Raft!.Leader, Is.EqualTo(NodeId.None));
         Assert.That(clone.Process!.WhyNotReady, Does.Contain($"no other node reaches this process at {b.Address}"));
         Assert.That(
-            c.Process.Station.Claims.Lasting.Select(static claim => (claim.Member.Address, claim.From)),
+            c.Process.Host.Claims.Lasting.Select(static claim => (claim.Member.Address, claim.From)),
             Is.EqualTo([(b.Address, clone.RealAddress)]));
         World.Scrap(clone);
         _simulation.Settle();
-        Until(() => c.Process.Station.Claims.Lasting.Length == 0);
+        Until(() => c.Process.Host.Claims.Lasting.Length == 0);
     }
 
     [Test]
@@ -337,7 +337,7 @@ internal sealed class SeatStoryTests
         added.Start();
         Until(() => World.Witness.Committed.Membership is { Outgoing.IsEmpty: true, Voters.Length: 4 });
         var leader = a.Process!;
-        leader.Run(() => leader.Station.ChangeAsync(MemberRequest.Types.Action.Remove, c.Address, default));
+        leader.Run(() => leader.Host.ChangeAsync(MemberRequest.Types.Action.Remove, c.Address, default));
         Until(() => World.Witness.Committed.Membership is { Outgoing.IsEmpty: true, Voters.Length: 3 });
         Write(added);
         Array.ForEach([a, c, added], static one => one.Kill());
@@ -361,7 +361,7 @@ internal sealed class SeatStoryTests
         c.Kill();
         c.Disk = old;
         c.Start();
-        Until(() => c.Process!.Station.Exclusion == Exclusion.Removed);
+        Until(() => c.Process!.Host.Exclusion == Exclusion.Removed);
 
         Assert.That(c.Process!.WhyNotReady, Does.Contain("replaced").And.Contain(new ClusterTerms().HowToRejoin));
     }

@@ -138,7 +138,7 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
         var inbound = connection.Called.Transport._inbound;
         if (!Handshake.Seated(_host!).IsCompleted)
         {
-            connection.Called.Station.Claimed(self.Id, self.Machine.RealAddress);
+            connection.Called.Host.Claimed(self.Id, self.Machine.RealAddress);
         }
         else if (!ReferenceEquals(inbound.GetValueOrDefault(self.Id), connection))
         {
@@ -156,7 +156,7 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
 
     private Connection? Dial(Lane lane)
     {
-        var location = self.Station.Identity.Addresses.Of(lane.Peer);
+        var location = self.Host.Identity.Addresses.Of(lane.Peer);
         if (world.Resolve(location) is not { Process: { Raft: not null } there } machine || !CanTalkTo(machine))
             return null;
 
@@ -174,7 +174,7 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
         catch (RpcException)
         {
             if (Handshake.ForeignCallOf(hello, host.ClusterId, new()) is { } call)
-                there.Station.CalledByOther(call);
+                there.Host.CalledByOther(call);
             world.Witness.Refused(self, hello.Seat, there);
             return null;
         }

@@ -40,8 +40,8 @@ internal sealed class SeatWitness(SeatWorld world)
 
     public void Applied(SeatProcess process, LogEntry entry, ulong hash)
     {
-        var key = (process.Cluster ?? process.Station.Identity.InitialMembership?.ClusterId
-            ?? process.Station.Identity.Told!.ClusterId, entry.Index);
+        var key = (process.Cluster ?? process.Host.Identity.InitialMembership?.ClusterId
+            ?? process.Host.Identity.Told!.ClusterId, entry.Index);
         if (IsSafe && !_applied.TryAdd(key, (entry.Term, hash)) && _applied[key] != (entry.Term, hash))
             Require(false, $"{process.Machine.Address} applies another entry {entry.Index} than others did");
     }
@@ -60,9 +60,9 @@ internal sealed class SeatWitness(SeatWorld world)
             return;
 
         Count(SeatEvent.SecondClusterNoticed);
-        Require(called.Station.WhySecondCluster is not null, $"{seat} is a second cluster in silence");
+        Require(called.Host.WhySecondCluster is not null, $"{seat} is a second cluster in silence");
         Require(
-            called.Station.Fitness.AgainstProposals is not null && called.WhyNotReady is not null,
+            called.Host.Fitness.AgainstProposals is not null && called.WhyNotReady is not null,
             $"{seat} is a second cluster and takes data");
     }
 
@@ -98,7 +98,7 @@ internal sealed class SeatWitness(SeatWorld world)
             heard.AnsweredMs[from] = world.NowMs;
     }
 
-    /// <summary>Checks what a process decides in one turn of its stations.</summary>
+    /// <summary>Checks what a process decides in one turn of its executors.</summary>
     public bool Watch(SeatProcess process, Func<bool> turn)
     {
         var core = process.Core!;

@@ -4,16 +4,16 @@ using XCron.Raft.Tests.Simulation;
 namespace XCron.Raft.Tests.Runtime;
 
 /// <summary>
-/// A few nodes of real stations on simulated disks, a network without faults and virtual time, turned by hand.
+/// A few nodes of real executors on simulated disks, a network without faults and virtual time, turned by hand.
 /// </summary>
-internal sealed class StationCluster
+internal sealed class ExecutorCluster
 {
     private readonly VirtualTime _time = new();
     private readonly Random _random = new(1);
     private readonly SimulatedNode[] _nodes;
     private long _lastCommand;
 
-    public StationCluster(int voters, SimulationPlan? plan = null)
+    public ExecutorCluster(int voters, SimulationPlan? plan = null)
     {
         var watch = new NobodyWatches();
         plan ??= new SimulationPlan { Seed = 1 };
@@ -63,7 +63,7 @@ internal sealed class StationCluster
         return call;
     }
 
-    /// <summary>Time passes and every station gets its turns.</summary>
+    /// <summary>Time passes and every executor gets its turns.</summary>
     public void Run(long ms)
     {
         for (var end = _time.NowMs + ms; _time.NowMs < end;)

@@ -6,7 +6,7 @@ namespace XCron.Raft.Cluster;
 /// Connects the parts that find a node's cluster and keep its members right. It has no file, socket or thread of its
 /// own, so a simulation runs this very class. Thread-safe, but only one caller may start it.
 /// </summary>
-internal sealed class MemberStation
+internal sealed class MembershipHost
 {
     /// <summary>A node that is more entries behind than this is not ready.</summary>
     private const long MaxBehind = 1000;
@@ -38,7 +38,7 @@ internal sealed class MemberStation
     private volatile SeatWatch? _watch;
     private volatile bool _isListening;
 
-    public MemberStation(
+    public MembershipHost(
         PeerIdentity identity, MemberOptions options, IMemberDialer dialer, Seat seat, IAdmissionMark mark,
         TimeProvider time, Random random, ClusterTrace trace)
     {

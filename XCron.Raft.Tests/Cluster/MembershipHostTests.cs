@@ -7,7 +7,7 @@ namespace XCron.Raft.Tests.Cluster;
 
 [CancelAfter(10_000)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class MemberStationTests
+internal sealed class MembershipHostTests
 {
     private static readonly MemberOptions Options = new() { Address = "node1:1" };
     private static readonly Membership Three = Make.Cluster(3);
@@ -24,11 +24,11 @@ internal sealed class MemberStationTests
         var others = new Membership(Three.ClusterId, Three.Members[1..]);
         if (wasMember)
             new AdmissionMark(_disk, Traces.None).TrySet();
-        var station = NewStation(new(Make.Id(1), Options.Address, []) { Told = others });
+        var host = NewHost(new(Make.Id(1), Options.Address, []) { Told = others });
 
-        await LookOnceAsync(station, new(Make.Id(1), others));
+        await LookOnceAsync(host, new(Make.Id(1), others));
 
-        Assert.That(station.Exclusion, Is.EqualTo(expected));
+        Assert.That(host.Exclusion, Is.EqualTo(expected));
     }
 
     [TestCase(true, 0, ExpectedResult = "new:1")]
@@ -102,11 +102,11 @@ internal sealed class MemberStationTests
     [Test]
     public async Task A_lone_node_says_whether_it_has_data_only_when_its_log_is_applied([Values] bool isApplied)
     {
-        var station = NewStation(new(Make.Id(1), Options.Address, []) { InitialMembership = Make.Cluster(1) });
+        var host = NewHost(new(Make.Id(1), Options.Address, []) { InitialMembership = Make.Cluster(1) });
 
-        await LookOnceAsync(station, new(Make.Id(1), Make.Cluster(1)) { HasMajority = isApplied });
+        await LookOnceAsync(host, new(Make.Id(1), Make.Cluster(1)) { HasMajority = isApplied });
 
-        Assert.That(station.Lone.Standing == Standing.Starting, Is.EqualTo(!isApplied));
+        Assert.That(host.Lone.Standing == Standing.Starting, Is.EqualTo(!isApplied));
     }
 
     [Test]
@@ -114,18 +114,18 @@ internal sealed class MemberStationTests
     {
         var identity = new PeerIdentity(Make.Id(1), Options.Address, []) { InitialMembership = Make.Cluster(1) };
 
-        await LookOnceAsync(NewStation(identity), new(Make.Id(1), Three));
+        await LookOnceAsync(NewHost(identity), new(Make.Id(1), Three));
 
-        Assert.That(NewStation(identity).Lone.Standing, Is.EqualTo(Standing.NotAlone));
+        Assert.That(NewHost(identity).Lone.Standing, Is.EqualTo(Standing.NotAlone));
     }
 
     // If the addition is undone, a node with the mark takes itself for removed, and never asks again.
     [Test]
     public async Task A_new_node_notes_that_it_is_a_member_only_when_that_is_committed([Values] bool isCommitted)
     {
-        var station = NewStation(new(Make.Id(1), Options.Address, []) { Told = Three });
+        var host = NewHost(new(Make.Id(1), Options.Address, []) { Told = Three });
 
-        await LookOnceAsync(station, new(Make.Id(1), Three) { IsCommitted = isCommitted });
+        await LookOnceAsync(host, new(Make.Id(1), Three) { IsCommitted = isCommitted });
 
         Assert.That(_disk.Exists(AdmissionMark.Name), Is.EqualTo(isCommitted));
     }
@@ -134,7 +134,7 @@ internal sealed class MemberStationTests
     public async Task A_new_node_asks_to_be_added_only_when_it_has_noted_that([Values] bool hasSpace)
     {
         var (others, hasAsked) = (new Membership(Three.ClusterId, Three.Members[1..]), false);
-        var station = NewStation(new(Make.Id(1), Options.Address, []) { Told = others });
+        var host = NewHost(new(Make.Id(1), Options.Address, []) { Told = others });
         _dialer.ChangeMembers = (_, _) =>
         {
             hasAsked = true;
@@ -142,21 +142,21 @@ internal sealed class MemberStationTests
         };
         _disk.BytesUntilFull = hasSpace ? null : 0;
 
-        await LookOnceAsync(station, new(Make.Id(1), others));
+        await LookOnceAsync(host, new(Make.Id(1), others));
 
         Assert.That(hasAsked, Is.EqualTo(hasSpace));
     }
 
     /// <summary>Each loop takes its first look before it waits.</summary>
-    private static async Task LookOnceAsync(MemberStation station, InMemoryMembers raft)
+    private static async Task LookOnceAsync(MembershipHost host, InMemoryMembers raft)
     {
         using var stopping = new CancellationTokenSource();
-        var loops = Task.WhenAll(station.Start(raft, stopping.Token));
+        var loops = Task.WhenAll(host.Start(raft, stopping.Token));
         await stopping.CancelAsync();
         await loops.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private MemberStation NewStation(PeerIdentity identity) => new(
+    private MembershipHost NewHost(PeerIdentity identity) => new(
         identity, Options, _dialer, NewSeat(), new AdmissionMark(_disk, Traces.None), _time, new Random(1),
         Traces.None);
 

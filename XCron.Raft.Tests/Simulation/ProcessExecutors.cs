@@ -3,10 +3,10 @@ using XCron.Raft.Runtime;
 namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
-/// Turns the stations of a process's node when they have work or are due. The writer and the applier take a batch at
+/// Turns the executors of a process's node when they have work or are due. The writer and the applier take a batch at
 /// once, and finish it later. So a write that comes during a flush waits for that one, and then for its own.
 /// </summary>
-internal sealed class ProcessStations
+internal sealed class ProcessExecutors
 {
     private const long Idle = long.MaxValue;
 
@@ -22,7 +22,7 @@ internal sealed class ProcessStations
     private long _appliedMs = Idle;
     private long _backgroundMs = Idle;
 
-    public ProcessStations(
+    public ProcessExecutors(
         NodeAssembly node, ProcessContext context, MachineClock clock, VirtualTime time, Random random)
     {
         (_node, _clock, _time, _random) = (node, clock, time, random);

@@ -9,7 +9,7 @@ namespace XCron.Raft.Runtime;
 /// <param name="name">For the thread.</param>
 /// <param name="capacity">How many jobs can wait.</param>
 /// <param name="clock">Needed for <see cref="TryPostAndWork"/>.</param>
-internal abstract class Station<TJob>(string name, int capacity, LoopClock? clock = null)
+internal abstract class SingleThreadExecutor<TJob>(string name, int capacity, LoopClock? clock = null)
 {
     private readonly Inbox<TJob> _inbox = new(capacity);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -17,7 +17,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
     private volatile bool _stopping;
     private bool _started;
 
-    // Like the state of the station, these belong to whoever has the turn of the inbox.
+    // Like the executor's state, these may be accessed only by the thread that currently owns the inbox.
     private long _wakeAtMs;
     private ExceptionDispatchInfo? _borrowerFailure;
 
@@ -31,7 +31,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
     /// <summary>How long the thread can sleep if there are no jobs, in ms. -1 means without limit.</summary>
     public virtual int SleepMs => Timeout.Infinite;
 
-    /// <summary>Posts a job. False if the inbox is full or the station is stopping.</summary>
+    /// <summary>Posts a job. False if the inbox is full or the executor is stopping.</summary>
     public bool TryPost(TJob job) => _inbox.TryPost(job);
 
     /// <summary>How many patient jobs it takes to wake the thread. Any other job wakes it at once.</summary>
@@ -42,7 +42,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
 
     /// <summary>
     /// Posts a job. If that would wake the thread, the caller does one turn of its work instead, which is faster.
-    /// Only for a station that never waits, and for callers that hold no lock of the node.
+    /// Only for an executor that never waits, and for callers that hold no lock of the node.
     /// </summary>
     protected bool TryPostAndWork(TJob job, int limit = int.MaxValue, bool isPatient = false)
     {
@@ -53,7 +53,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
 
         try
         {
-            ExecutionContext.Run(_context!, static station => ((Station<TJob>)station!).RunOnce(), this);
+            ExecutionContext.Run(_context!, static executor => ((SingleThreadExecutor<TJob>)executor!).RunOnce(), this);
             _inbox.GiveBack(mustWake: WakeAtMs(SleepMs) < _wakeAtMs, PatientToWake);
         }
         catch (Exception failure)
@@ -67,7 +67,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
 
     /// <summary>
     /// Takes all that waits as the next batch, unless there already is one. A simulation calls this early, so that
-    /// other things happen while the station is busy.
+    /// other things happen while the executor is busy.
     /// </summary>
     /// <returns>Whether the batch has a job.</returns>
     public bool TakeBatch()
