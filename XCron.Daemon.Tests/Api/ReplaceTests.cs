@@ -115,6 +115,6 @@ internal sealed class ReplaceTests
             answer.GetProperty("results").EnumerateArray().Select(static result =>
                 $"{result.GetProperty("code")}{(result.TryGetProperty("replaced", out _) ? " replaced" : "")}"),
             Is.EqualTo(new[] { "0 replaced", "0 replaced", "1040", "1000", "1010", "0", "1000" }));
-        Assert.That(_world.Tasks.FindByName("a")!.Definition.Terms.Format, Is.EqualTo("@daily"));
+        Assert.That(_world.Tasks.FindByName("a")!.Definition.Spec.Format, Is.EqualTo("@daily"));
     }
 }

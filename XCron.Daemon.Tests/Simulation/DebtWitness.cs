@@ -143,7 +143,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
     public long Revision { get; init; }
 
     /// <summary>Its own options, or those that it inherits.</summary>
-    public WatchTerms Watch { get; init; }
+    public WatchSpec Watch { get; init; }
 
     /// <summary>Whether it has an open incident as a failing task.</summary>
     public bool IsAlerted { get; init; }
@@ -188,7 +188,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
     public static DebtView Of(TaskRecord record) => new(record.Id, TaskChronicle.DefinitionOf(record))
     {
         Revision = record.Revision,
-        Watch = record.Ledger?.Terms ?? default,
+        Watch = record.Ledger?.Spec ?? default,
         Pause = record.Phase == TaskPhase.Paused ? record.Pause ?? new() : null,
         NextDueMs = record.NextDueMs,
         QueuedMs = record.QueuedDueMs,

@@ -37,7 +37,7 @@ internal sealed class DebtListTests
                 debts.Min(static debt => debt.State == DebtState.InTime ? (long?)debt.DeadlineMs : null)
                     ?? long.MaxValue);
 
-            var fresh = new Ledger { Terms = new(WithinMs, false), OlderCount = olderCount, Debts = [.. debts] };
+            var fresh = new Ledger { Spec = new(WithinMs, false), OlderCount = olderCount, Debts = [.. debts] };
 
             foreach (var ledger in new[] { fresh, Stored(fresh), fresh.CopyEncoded() })
             {
@@ -53,7 +53,7 @@ internal sealed class DebtListTests
     [Test]
     public void Encoded_debts_keep_their_deadlines_when_done_within_changes()
     {
-        var changed = Stored(Full()) with { Terms = new(2 * WithinMs, false) };
+        var changed = Stored(Full()) with { Spec = new(2 * WithinMs, false) };
 
         Assert.That(Stored(changed).Debts, Is.EqualTo(Full().Debts));
     }
@@ -95,7 +95,7 @@ internal sealed class DebtListTests
 
     private static Ledger Full() => new()
     {
-        Terms = new(WithinMs, false),
+        Spec = new(WithinMs, false),
         Debts = [.. Enumerable.Range(1, Ledger.MaxDebts).Select(static i => new Debt(i * 60_000L, i * 60_001L))],
     };
 

@@ -26,7 +26,7 @@ internal sealed class StateInvariantsTests
         ["highest number"] = Sound with { Run = Run, RunSequence = 0 },
         ["only a paused task"] = Sound with { Run = Run with { IsHeld = true } },
         ["has a last one"] = Sound with { History = RunHistory.Of(null, [10, 0], 0) },
-        ["debts are sorted"] = Sound with { Ledger = new() { Terms = default, Debts = [new(2, 3), new(1, 3)] } },
+        ["debts are sorted"] = Sound with { Ledger = new() { Spec = default, Debts = [new(2, 3), new(1, 3)] } },
         ["linked or unlinked"] = Sound with { Links = new(new TaskId(2), []) },
         ["its followers name it"] = Sound with { Links = new(default, [new TaskId(2)]) },
         ["found by its name"] = Sound with { DefinitionBytes = StateFixture.Definition(name: "lost") },

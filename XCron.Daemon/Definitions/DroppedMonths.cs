@@ -31,7 +31,7 @@ internal static class DroppedMonths
         if (FindFirst(parsed, calendar.Days, fromMs, Math.Min(endMs, fromMs + AheadMs)) is not { } month)
             return null;
 
-        var canMove = TaskCalendar.Check(new CalendarTerms(calendar.Name, DayOff.Next, 0), parsed.Schedule) is null;
+        var canMove = TaskCalendar.Check(new CalendarSpec(calendar.Name, DayOff.Next, 0), parsed.Schedule) is null;
         return ApiError.BadRequest(TaskRefusals.DropsMonth(calendar.Name, month, canMove)) with
         {
             MayBeRepeatedCreate = true,

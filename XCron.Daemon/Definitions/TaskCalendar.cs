@@ -14,29 +14,29 @@ namespace XCron.Daemon.Definitions;
 internal static class TaskCalendar
 {
     /// <summary>Returns the error if the three fields do not fit each other and the schedule, or null.</summary>
-    /// <param name="terms">Null if the task has no calendar.</param>
-    public static ApiError? Check(in TaskDraft task, ISchedule schedule, out CalendarTerms? terms)
+    /// <param name="spec">Null if the task has no calendar.</param>
+    public static ApiError? Check(in TaskDraft task, ISchedule schedule, out CalendarSpec? spec)
     {
         if (task.IsSet(TaskFields.Calendar))
         {
-            terms = new CalendarTerms(
+            spec = new CalendarSpec(
                 task.Text(TaskFields.Calendar), DayOffOf(in task), task.Number(TaskFields.WorkingDays));
-            return Check(terms.Value, schedule);
+            return Check(spec.Value, schedule);
         }
 
-        terms = null;
+        spec = null;
         if (task.IsSet(TaskFields.WorkingDays))
             return NeedsCalendar(TaskFields.WorkingDays);
         return task.IsSet(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff) : null;
     }
 
-    public static ApiError? Check(CalendarTerms terms, ISchedule schedule) =>
-        terms.RuleBy(CalendarTerms.EveryDay).Check(schedule) is { } message ? ApiError.BadRequest(message) : null;
+    public static ApiError? Check(CalendarSpec spec, ISchedule schedule) =>
+        spec.RuleBy(CalendarSpec.EveryDay).Check(schedule) is { } message ? ApiError.BadRequest(message) : null;
 
     public static DayOff DayOffOf(in TaskDraft task) => (DayOff)TaskFields.DayOff.PositionIn(in task);
 
     /// <summary>Whether the task says "skip" itself. Without day_off, it skips too.</summary>
-    public static bool HasChosenSkip(in TaskDraft task) => task.Number(TaskFields.DayOff) == CalendarTerms.ChosenSkip;
+    public static bool HasChosenSkip(in TaskDraft task) => task.Number(TaskFields.DayOff) == CalendarSpec.ChosenSkip;
 
     public static ApiError NeedsCalendar(TaskField field) => ApiError.BadRequest(
         ScheduleRefusals.NeedsCalendar(field.Name));

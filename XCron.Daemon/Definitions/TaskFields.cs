@@ -178,7 +178,7 @@ internal static class TaskFields
     {
         Doc = "With calendar: a due time on a day off is skipped, or moves to the next or previous working day.",
         ByDefault = "skip, but the field is required if that would drop all runs of some month",
-        ChosenDefault = CalendarTerms.ChosenSkip,
+        ChosenDefault = CalendarSpec.ChosenSkip,
         NotForOneShot = Calendar.NotForOneShot,
     };
 

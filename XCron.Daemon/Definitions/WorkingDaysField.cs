@@ -21,9 +21,9 @@ internal sealed class WorkingDaysField(string name, int number)
         bits = 0;
         foreach (var part in list.Split(','))
         {
-            if (!int.TryParse(part, CultureInfo.InvariantCulture, out var number) || CalendarTerms.BitOf(number) == 0)
+            if (!int.TryParse(part, CultureInfo.InvariantCulture, out var number) || CalendarSpec.BitOf(number) == 0)
                 return false;
-            bits |= CalendarTerms.BitOf(number);
+            bits |= CalendarSpec.BitOf(number);
         }
 
         return true;
@@ -36,9 +36,9 @@ internal sealed class WorkingDaysField(string name, int number)
         var bits = 0L;
         while (json.NextElement() && json.Integer(Table, Position, int.MinValue, int.MaxValue, out var position))
         {
-            if (CalendarTerms.BitOf(position) == 0)
+            if (CalendarSpec.BitOf(position) == 0)
                 return Refuse(ref json);
-            bits |= CalendarTerms.BitOf(position);
+            bits |= CalendarSpec.BitOf(position);
         }
 
         task.Set(this, bits);
@@ -49,7 +49,7 @@ internal sealed class WorkingDaysField(string name, int number)
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view)
     {
         json.WriteStartArray();
-        foreach (var position in CalendarTerms.PositionsOf(task.Number(this)))
+        foreach (var position in CalendarSpec.PositionsOf(task.Number(this)))
             json.WriteNumberValue(position);
         json.WriteEndArray();
     }

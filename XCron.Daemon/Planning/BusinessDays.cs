@@ -40,10 +40,10 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
     /// <param name="first">The first task of the chain.</param>
     public static Zone? ZoneOf(TaskRecord first)
     {
-        var terms = first.Definition.Terms;
-        if (terms.Type != TaskType.Periodic || ScheduleParser.CountsFromStart(terms.Format))
+        var spec = first.Definition.Spec;
+        if (spec.Type != TaskType.Periodic || ScheduleParser.CountsFromStart(spec.Format))
             return null;
-        if (ScheduleParser.Parse(terms.Format, terms.Timezone, first.CreateTimeMs) is not ScheduleParse.Parsed parsed)
+        if (ScheduleParser.Parse(spec.Format, spec.Timezone, first.CreateTimeMs) is not ScheduleParse.Parsed parsed)
             return null;
 
         var timeMs = first.CreateTimeMs;

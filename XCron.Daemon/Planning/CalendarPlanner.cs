@@ -31,13 +31,13 @@ internal sealed class CalendarPlanner
     private readonly ScheduleParse.Parsed _parsed;
 
     /// <param name="parsed">The expression of the task. An interval can start at any of its due times.</param>
-    /// <param name="terms">How the task follows the calendar. <see cref="WorkRule.Check"/> has accepted it.</param>
+    /// <param name="spec">How the task follows the calendar. <see cref="WorkRule.Check"/> has accepted it.</param>
     /// <param name="calendar">The version of the calendar by which to plan.</param>
-    public CalendarPlanner(ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar)
+    public CalendarPlanner(ScheduleParse.Parsed parsed, CalendarSpec spec, StoredCalendar calendar)
     {
         _parsed = parsed.Schedule is IntervalSchedule every ? parsed with { Schedule = every.Backdate() } : parsed;
         Hash = calendar.Hash;
-        Schedule = terms.RuleBy(calendar.Days).Apply(_parsed);
+        Schedule = spec.RuleBy(calendar.Days).Apply(_parsed);
     }
 
     /// <summary>The hash of the calendar by which this planner computes.</summary>
@@ -50,9 +50,9 @@ internal sealed class CalendarPlanner
     /// <summary>Returns null if the task has no calendar, or if this node lacks its calendar or time zone.</summary>
     public static CalendarPlanner? Of(TaskRecord task, CalendarTable calendars)
     {
-        if (task.Plan is not { } plan || task.Definition.Calendar is not { } calendarTerms)
+        if (task.Plan is not { } plan || task.Definition.Calendar is not { } calendarSpec)
             return null;
-        if (calendars.Find(calendarTerms.Name) is not { } calendar)
+        if (calendars.Find(calendarSpec.Name) is not { } calendar)
             return null;
 
         // An interval such as "every 2 hours" needs any of its due times to count from. A task without a next due time
@@ -61,9 +61,9 @@ internal sealed class CalendarPlanner
         var anchorMs = task.NextDueMs != 0
             ? task.NextDueMs
             : Math.Max(plan.FirstMark, Math.Max(plan.UsedMark, plan.QueuedMark));
-        var terms = task.Definition.Terms;
-        return ScheduleParser.Parse(terms.Format, terms.Timezone, anchorMs) is ScheduleParse.Parsed parsed
-            ? new CalendarPlanner(parsed, calendarTerms, calendar)
+        var spec = task.Definition.Spec;
+        return ScheduleParser.Parse(spec.Format, spec.Timezone, anchorMs) is ScheduleParse.Parsed parsed
+            ? new CalendarPlanner(parsed, calendarSpec, calendar)
             : null;
     }
 
@@ -100,11 +100,11 @@ internal sealed class CalendarPlanner
     /// </summary>
     public bool MayBringBack(TaskRecord task, long nowMs)
     {
-        var terms = task.Definition.Terms;
-        if (HasAllRuns(task, terms))
+        var spec = task.Definition.Spec;
+        if (HasAllRuns(task, spec))
             return false;
 
-        var withoutCalendar = DuePlanner.DueTimesOf(task, terms, _parsed.Schedule);
+        var withoutCalendar = DuePlanner.DueTimesOf(task, spec, _parsed.Schedule);
         return withoutCalendar.NextAfter(nowMs) != 0;
     }
 
@@ -114,7 +114,7 @@ internal sealed class CalendarPlanner
 
     /// <summary>The mark of a due time that the task had without a calendar.</summary>
     public long MarkWithoutCalendar(long dueMs) =>
-        default(CalendarTerms).RuleBy(CalendarTerms.EveryDay).Apply(_parsed).MarkOf(dueMs);
+        default(CalendarSpec).RuleBy(CalendarSpec.EveryDay).Apply(_parsed).MarkOf(dueMs);
 
     /// <summary>The plan after all due times up to the given one were run or skipped.</summary>
     public CalendarPlan Use(CalendarPlan plan, long dueMs)
@@ -144,7 +144,7 @@ internal sealed class CalendarPlanner
     /// <summary>The claim that makes a task current. Its next due time may have passed, and is then missed.</summary>
     public ClaimRun Replan(TaskRecord task, long nowMs)
     {
-        var terms = task.Definition.Terms;
+        var spec = task.Definition.Spec;
         var plan = new CalendarPlan(task.Plan!) { CalendarHash = Hash };
         var claim = new ClaimRun
         {
@@ -163,10 +163,10 @@ internal sealed class CalendarPlanner
             task = DropQueued(task, plan);
         }
 
-        if (HasAllRuns(task, terms))
+        if (HasAllRuns(task, spec))
             return claim;
 
-        var due = DuePlanner.DueTimesOf(task, terms, Schedule);
+        var due = DuePlanner.DueTimesOf(task, spec, Schedule);
         var firstUnusedMs = FirstUnused(plan);
         if (firstUnusedMs != 0)
             claim.NextDueMs = SkipKnownRuns(task, claim, due, due.NextAfter(firstUnusedMs - 1));
@@ -199,8 +199,8 @@ internal sealed class CalendarPlanner
         return withoutQueued;
     }
 
-    private static bool HasAllRuns(TaskRecord task, in ScheduleTerms terms) =>
-        terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns;
+    private static bool HasAllRuns(TaskRecord task, in ScheduleSpec spec) =>
+        spec.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= spec.MaxRuns;
 
     /// <summary>The earlier of two times or marks, where 0 means none.</summary>
     private static long EarlierNonZero(long one, long other) =>

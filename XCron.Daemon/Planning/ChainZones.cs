@@ -11,7 +11,7 @@ internal static class ChainZones
     public static Zone? ZoneOf(this ITaskReader state, TaskRecord task)
     {
         var firstStep = task.IsFollower ? state.Find(state.Order.FirstOf(task).Id) : task;
-        var name = firstStep?.Definition.Terms.Timezone;
+        var name = firstStep?.Definition.Spec.Timezone;
         return !string.IsNullOrEmpty(name) && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
     }
 }

@@ -25,7 +25,7 @@ internal static class DebtPlanner
 {
     /// <summary>Adds to a claim the due times that it passes.</summary>
     public static ClaimRun? Complete(
-        ClaimRun? claim, TaskRecord task, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+        ClaimRun? claim, TaskRecord task, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
         if (task.Ledger is not { } ledger || claim is null)
             return claim;
@@ -33,7 +33,7 @@ internal static class DebtPlanner
         {
             // With in_order, later times wait behind the claimed one and are owed too, so all times up to now count.
             var untilMs = task.Ordering.ListsOldestDebts ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
-            claim.Owed = NamePassed(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs, claim.MissedUntilMs);
+            claim.Owed = NamePassed(task, DuePlanner.DueTimesOf(task, spec, schedule), untilMs, claim.MissedUntilMs);
         }
         else if (claim.Action == ClaimAction.Replan)
         {
@@ -41,7 +41,7 @@ internal static class DebtPlanner
             // new plan are named instead.
             var kept = ledger with { NextOwedMs = 0, Debts = KeptByReplan(task, ledger) };
             var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = kept };
-            claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, terms, schedule), nowMs) ?? new OwedTimes();
+            claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, spec, schedule), nowMs) ?? new OwedTimes();
 
             // The replan skips a run that the calendar has moved into the past. The task still owes that time.
             if (claim.Missed > 0)
@@ -69,7 +69,7 @@ internal static class DebtPlanner
             return null;
 
         // With only_latest, a later success counts for all earlier times, so the times in between need no debts.
-        if (due is null || firstMs == untilMs || ledger.Terms.OnlyLatest)
+        if (due is null || firstMs == untilMs || ledger.Spec.OnlyLatest)
             return NameFirstAndLast(due, firstMs, untilMs);
 
         // A ledger lists only the newest times. The older times are summed up.
@@ -114,7 +114,7 @@ internal static class DebtPlanner
     /// </summary>
     public static OwedTimes? NameComing(TaskRecord task, DueTimes? due, long nowMs, long untilMs)
     {
-        if (due is null || task is not { Ledger.Terms.OnlyLatest: false, IsInOrder: false, Followers.IsEmpty: false })
+        if (due is null || task is not { Ledger.Spec.OnlyLatest: false, IsInOrder: false, Followers.IsEmpty: false })
             return null;
 
         var coming = new OwedTimes();
@@ -187,7 +187,7 @@ internal static class DebtPlanner
             Add(owed, timeMs);
         }
 
-        var overdueUntilMs = nowMs - ledger.Terms.WithinMs;
+        var overdueUntilMs = nowMs - ledger.Spec.WithinMs;
         var hasMoreOverdue = timeMs != 0 && timeMs <= overdueUntilMs;
         owed.Later = hasMoreOverdue ? 1 + due.Count(timeMs, overdueUntilMs) : 0;
         return owed;

@@ -29,25 +29,25 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// Fills in the claim for the task's next due time, or turns it into a skip. The first reason to skip decides.
     /// </summary>
     public ClaimRun PlanDue(
-        ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+        ClaimRun claim, TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
         claim.ScheduledMs = record.NextDueMs;
-        if (terms.Type == TaskType.OneShot)
+        if (spec.Type == TaskType.OneShot)
         {
-            return IsPastDeadline(record.NextRunMs, terms, nowMs)
+            return IsPastDeadline(record.NextRunMs, spec, nowMs)
                 ? Skip(claim, SkipReason.Deadline, missed: 1, nowMs)
                 : claim;
         }
 
         // latestMs is the latest time that is due by now. A time that is sent however late it is ignores the times
         // after it, so FireOnce below chooses that very time, and nothing is missed.
-        var due = DueTimesOf(record, terms, schedule);
+        var due = DueTimesOf(record, spec, schedule);
         var sendsEveryTime = IsSentHoweverLate(record, record.NextDueMs);
         var latestMs = sendsEveryTime ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
-        if (IsPastEnd(terms, nowMs) && !sendsEveryTime)
+        if (IsPastEnd(spec, nowMs) && !sendsEveryTime)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.End, nowMs);
 
-        var misfire = sendsEveryTime ? Misfire.FireOnce : terms.Misfire;
+        var misfire = sendsEveryTime ? Misfire.FireOnce : spec.Misfire;
         if (misfire == Misfire.Skip && nowMs - record.NextRunMs > _thresholdMs)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
 
@@ -61,7 +61,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         {
             Misfire.FireOnce or Misfire.Skip => latestMs,
             Misfire.FireAll => due.OldestKept(record.NextDueMs, latestMs, MaxMadeUpRuns),
-            _ => throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know."),
+            _ => throw new InvalidDataException($"misfire is {(int)spec.Misfire}, which this version does not know."),
         };
 
         if (record.SkipsDue(claim.ScheduledMs))
@@ -75,19 +75,19 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         }
 
         claim.DelayMs = DelayOf(claim.ScheduledMs, record, due);
-        if (!sendsEveryTime && IsPastDeadline(claim.ScheduledMs + claim.DelayMs, terms, nowMs))
+        if (!sendsEveryTime && IsPastDeadline(claim.ScheduledMs + claim.DelayMs, spec, nowMs))
         {
             // With fire_all, later due times may still be within their deadline. So the skip covers only the times that
             // are past it, and the next claim goes on with the others.
-            var lostMs = terms.Misfire == Misfire.FireAll
-                ? due.LatestBegun(claim.ScheduledMs, nowMs - terms.DeadlineMs - 1)
+            var lostMs = spec.Misfire == Misfire.FireAll
+                ? due.LatestBegun(claim.ScheduledMs, nowMs - spec.DeadlineMs - 1)
                 : claim.ScheduledMs;
             return SkipUpTo(claim, record, due, lostMs, SkipReason.Deadline, nowMs);
         }
 
         claim.Missed = due.Count(record.NextDueMs, claim.ScheduledMs);
         claim.MissedUntilMs = claim.Missed == 0 ? 0 : due.Latest(record.NextDueMs, claim.ScheduledMs - 1);
-        SetNextDue(claim, record, due, terms);
+        SetNextDue(claim, record, due, spec);
         return claim;
     }
 
@@ -96,11 +96,11 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// already waiting.
     /// </summary>
     public ClaimRun SkipOverlapped(
-        ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+        ClaimRun claim, TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
-        if (terms.Type == TaskType.OneShot)
+        if (spec.Type == TaskType.OneShot)
             return claim;
-        var due = DueTimesOf(record, terms, schedule);
+        var due = DueTimesOf(record, spec, schedule);
         return SkipUpTo(claim, record, due, due.LatestBegun(record.NextDueMs, nowMs), SkipReason.Overlap, nowMs);
     }
 
@@ -108,15 +108,15 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// Fills in the claim for the due time that has waited for the previous run. It starts unless it is too late.
     /// </summary>
     public ClaimRun PlanQueued(
-        ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+        ClaimRun claim, TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
         claim.Action = ClaimAction.StartQueued;
-        if (terms.JitterMs != 0 && terms.Type == TaskType.Periodic)
-            claim.DelayMs = DueTimesOf(record, terms, schedule).DelayMs(record.QueuedDueMs);
+        if (spec.JitterMs != 0 && spec.Type == TaskType.Periodic)
+            claim.DelayMs = DueTimesOf(record, spec, schedule).DelayMs(record.QueuedDueMs);
         var runMs = record.QueuedDueMs + claim.DelayMs;
-        var isPastDeadline = IsPastDeadline(runMs, terms, nowMs);
-        var isMissed = IsMissed(runMs, record, terms, nowMs);
-        var isPastEnd = IsPastEnd(terms, nowMs);
+        var isPastDeadline = IsPastDeadline(runMs, spec, nowMs);
+        var isMissed = IsMissed(runMs, record, spec, nowMs);
+        var isPastEnd = IsPastEnd(spec, nowMs);
         if (IsSentHoweverLate(record, record.QueuedDueMs) || (!isPastDeadline && !isPastEnd && !isMissed))
             return claim;
 
@@ -128,10 +128,10 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
             _ => SkipReason.Misfire,
         };
         claim.DelayMs = 0;
-        if (record.NextDueMs == 0 && terms.Type == TaskType.Periodic && terms.MaxRuns != 0)
+        if (record.NextDueMs == 0 && spec.Type == TaskType.Periodic && spec.MaxRuns != 0)
         {
             // This may have been the last of max_runs. Only actual runs count, so another due time replaces it.
-            var due = DueTimesOf(record, terms, schedule);
+            var due = DueTimesOf(record, spec, schedule);
             (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new RecordRunsView(record).LastDueMs);
         }
 
@@ -144,14 +144,14 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// dropped run and there is no other due time left. 0 if none is needed or available.
     /// </summary>
     public static (long DueMs, long DelayMs) Replacement(
-        TaskRecord record, OpenRun run, in ScheduleTerms terms, ISchedule? schedule)
+        TaskRecord record, OpenRun run, in ScheduleSpec spec, ISchedule? schedule)
     {
         if (run.IsByHand || schedule is null)
             return (0, 0);
 
         // The replacement must come after the next due time as well. Before the drop is recorded, another claim can
         // take that time as the last of max_runs, and it must not be due a second time.
-        var due = DueTimesOf(record, terms, schedule);
+        var due = DueTimesOf(record, spec, schedule);
         return due.NextRunAfter(Math.Max(new RecordRunsView(record).LastDueMs, record.NextDueMs));
     }
 
@@ -164,13 +164,13 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         return next;
     }
 
-    public static DueTimes DueTimesOf(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule)
+    public static DueTimes DueTimesOf(TaskRecord record, in ScheduleSpec spec, ISchedule? schedule)
     {
         if (schedule is null)
-            throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
+            throw new InvalidDataException($"No schedule can be made of '{spec.Format}' in '{spec.Timezone}'.");
         if (record.Taken is { } taken)
             schedule = new UntakenSchedule(schedule, taken);
-        return new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
+        return new DueTimes(schedule, record.Id.Value, spec.StartAtMs, spec.EndAtMs, spec.JitterMs);
     }
 
     /// <summary>
@@ -180,10 +180,10 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     private static long DelayOf(long dueMs, TaskRecord record, DueTimes due) =>
         dueMs == record.NextDueMs ? record.NextDelayMs : due.DelayMs(dueMs);
 
-    private static void SetNextDue(ClaimRun claim, TaskRecord record, DueTimes due, in ScheduleTerms terms)
+    private static void SetNextDue(ClaimRun claim, TaskRecord record, DueTimes due, in ScheduleSpec spec)
     {
         // CountedRuns does not include this run yet.
-        if (terms.MaxRuns == 0 || record.CountedRuns + 1 < terms.MaxRuns)
+        if (spec.MaxRuns == 0 || record.CountedRuns + 1 < spec.MaxRuns)
             (claim.NextDueMs, claim.NextDelayMs) = NextRunAfter(record, due, claim.ScheduledMs);
     }
 
@@ -203,26 +203,26 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     private static bool IsSentHoweverLate(TaskRecord record, long dueMs) =>
         record.Ordering.SendsEveryTime || record.IsDelayedByBackfill(dueMs);
 
-    private static bool IsPastDeadline(long runMs, in ScheduleTerms terms, long nowMs) =>
-        terms.DeadlineMs != 0 && nowMs - runMs > terms.DeadlineMs;
+    private static bool IsPastDeadline(long runMs, in ScheduleSpec spec, long nowMs) =>
+        spec.DeadlineMs != 0 && nowMs - runMs > spec.DeadlineMs;
 
     /// <summary>
     /// Whether a queued run could not start for too long after the previous run had ended, because no node could run it
     /// or the task was paused. The duration of the previous run does not count.
     /// </summary>
-    private bool IsMissed(long runMs, TaskRecord record, in ScheduleTerms terms, long nowMs)
+    private bool IsMissed(long runMs, TaskRecord record, in ScheduleSpec spec, long nowMs)
     {
         var couldStartMs = Math.Max(runMs, record.LastRun?.EndMs ?? 0);
-        if (nowMs - couldStartMs <= _thresholdMs || terms.Type != TaskType.Periodic)
+        if (nowMs - couldStartMs <= _thresholdMs || spec.Type != TaskType.Periodic)
             return false;
 
         var isLaterTimeDue = record.NextDueMs != 0 && record.NextRunMs <= nowMs;
-        return terms.Misfire == Misfire.Skip || (terms.Misfire == Misfire.FireOnce && isLaterTimeDue);
+        return spec.Misfire == Misfire.Skip || (spec.Misfire == Misfire.FireOnce && isLaterTimeDue);
     }
 
     /// <summary>A run that was due before end_at can still start late, within the misfire threshold.</summary>
-    private bool IsPastEnd(in ScheduleTerms terms, long nowMs) =>
-        terms.EndAtMs != 0 && nowMs - terms.EndAtMs > _thresholdMs;
+    private bool IsPastEnd(in ScheduleSpec spec, long nowMs) =>
+        spec.EndAtMs != 0 && nowMs - spec.EndAtMs > _thresholdMs;
 
     /// <summary>Turns the claim into a skip of all times from the next due time to <paramref name="lastMs"/>.</summary>
     private ClaimRun SkipUpTo(

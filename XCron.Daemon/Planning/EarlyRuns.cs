@@ -45,20 +45,20 @@ internal static class EarlyRuns
         if (delayMs != 0)
             return (nowMs + delayMs, 0);
 
-        var terms = task.Definition.Terms;
-        var schedule = CalendarPlanner.Of(task, calendars)?.Schedule ?? ScheduleWithoutCalendar(task, terms);
+        var spec = task.Definition.Spec;
+        var schedule = CalendarPlanner.Of(task, calendars)?.Schedule ?? ScheduleWithoutCalendar(task, spec);
         return schedule is null || task.IsFollower
             ? default
-            : DuePlanner.DueTimesOf(task, terms, schedule).NextRunAfter(nowMs);
+            : DuePlanner.DueTimesOf(task, spec, schedule).NextRunAfter(nowMs);
     }
 
     /// <summary>
     /// An interval is extended into the past, so that it also has times before the task's next due time.
     /// </summary>
-    private static ISchedule? ScheduleWithoutCalendar(TaskRecord task, in ScheduleTerms terms)
+    private static ISchedule? ScheduleWithoutCalendar(TaskRecord task, in ScheduleSpec spec)
     {
         var anchorMs = task.NextDueMs != 0 ? task.NextDueMs : task.CreateTimeMs;
-        var schedule = new ScheduleCache().Find(terms, anchorMs);
+        var schedule = new ScheduleCache().Find(spec, anchorMs);
         return schedule is IntervalSchedule every ? every.Backdate() : schedule;
     }
 }

@@ -26,7 +26,7 @@ internal static class MissedPlanner
         {
             ClaimAction.SkipQueued => [task.QueuedDueMs],
             ClaimAction.Replan => [claim.ScheduledMs],
-            _ => UpTo(claim.MissedUntilMs, task, DuePlanner.DueTimesOf(task, task.Definition.Terms, schedule)),
+            _ => UpTo(claim.MissedUntilMs, task, DuePlanner.DueTimesOf(task, task.Definition.Spec, schedule)),
         };
         return skipped.Where(timeMs => !IsPastDeadline(task, timeMs, nowMs) && !WasQueuePaused(task, timeMs, tasks));
     }
@@ -48,7 +48,7 @@ internal static class MissedPlanner
         var isUnwanted = reason switch
         {
             SkipReason.Unspecified or SkipReason.Superseded or SkipReason.Misfire =>
-                task.Definition.Terms.Misfire != Misfire.Skip,
+                task.Definition.Spec.Misfire != Misfire.Skip,
             SkipReason.Overlap => task.Definition.Overlap != Overlap.Skip,
             _ => reason == SkipReason.Calendar,
         };

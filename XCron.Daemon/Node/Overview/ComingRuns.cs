@@ -259,31 +259,31 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
 }
 
 /// <summary>Everything that determines the due times of a periodic task from its next time on.</summary>
-/// <param name="Terms">The encoded type, expression and time zone from the beginning of the definition. They stay
+/// <param name="Spec">The encoded type, expression and time zone from the beginning of the definition. They stay
 /// encoded, because decoding them for each task would be slow.</param>
 /// <param name="Next">The next time. For intervals, whose times differ between tasks, it is the number of the
 /// 10-second bucket that contains the time.</param>
 /// <param name="EndAtMs">The task's end_at, or 0 if it has none.</param>
 /// <param name="RunsLeft">How many runs max_runs still allows. long.MaxValue means no limit.</param>
-internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Next, long EndAtMs, long RunsLeft)
+internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Spec, long Next, long EndAtMs, long RunsLeft)
 {
-    /// <summary>Enough for most terms.</summary>
+    /// <summary>Enough for most specs.</summary>
     public const int UsualBytes = 256;
 
     /// <summary>Null for a task without a calendar.</summary>
-    public (CalendarTerms Terms, WorkCalendar Days)? Calendar { get; init; }
+    public (CalendarSpec Spec, WorkCalendar Days)? Calendar { get; init; }
 
     /// <summary>Returns the key of a task, or null if it runs only once.</summary>
-    /// <param name="buffer">A buffer for the terms. The key is valid until the buffer is used again.</param>
+    /// <param name="buffer">A buffer for the spec. The key is valid until the buffer is used again.</param>
     public static ScheduleKey? Of(in TaskFrame task, byte[] buffer, CalendarTable calendars)
     {
         var definition = task.Definition.Bytes;
 
-        // The type, the expression and the time zone come first in a definition. So the terms end with the time zone.
-        var termsBytes = 0;
+        // The type, the expression and the time zone come first in a definition. So the spec ends with the time zone.
+        var specBytes = 0;
         var endAtMs = 0L;
         var runsLeft = long.MaxValue;
-        CalendarTerms? calendarTerms = null;
+        CalendarSpec? calendarSpec = null;
         var reader = new WireReader(definition);
         while (!reader.AtEnd)
         {
@@ -296,7 +296,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
                 case DefinitionTag.Timezone:
                     var timezone = reader.ReadBytes();
                     definition.Overlaps(timezone, out var offset);
-                    termsBytes = offset + timezone.Length;
+                    specBytes = offset + timezone.Length;
                     break;
                 case DefinitionTag.EndAtMs:
                     endAtMs = (long)reader.ReadVarint();
@@ -306,7 +306,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
                     break;
                 case DefinitionTag.Calendar:
                     reader.ReadBytes();
-                    calendarTerms = task.Definition.Calendar;
+                    calendarSpec = task.Definition.Calendar;
                     break;
                 case var tag:
                     reader.Skip(tag);
@@ -314,42 +314,42 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
             }
         }
 
-        var encodedTerms = definition[..termsBytes];
+        var encodedSpec = definition[..specBytes];
 
         // An interval has one of these two characters, as in "@every 1h" or "rate(1 hour)". "@daily" matches too. That
         // does no harm, because tasks with the same cron line and the same bucket have the same times.
-        var mayBeInterval = encodedTerms.ContainsAny("@("u8);
+        var mayBeInterval = encodedSpec.ContainsAny("@("u8);
         return new ScheduleKey(
-            encodedTerms.TryCopyTo(buffer) ? buffer.AsMemory(0, termsBytes) : encodedTerms.ToArray(),
+            encodedSpec.TryCopyTo(buffer) ? buffer.AsMemory(0, specBytes) : encodedSpec.ToArray(),
             mayBeInterval ? task.NextDueMs / DueTable.StepMs : task.NextDueMs,
             endAtMs,
             runsLeft)
         {
-            Calendar = calendarTerms is { } rule && calendars.Find(rule.Name) is { } calendar
+            Calendar = calendarSpec is { } rule && calendars.Find(rule.Name) is { } calendar
                 ? (rule, calendar.Days)
                 : null,
         };
     }
 
     /// <summary>Returns a copy that stays valid when the buffer of <see cref="Of"/> is used again.</summary>
-    public ScheduleKey WithOwnBuffer() => this with { Terms = Terms.ToArray() };
+    public ScheduleKey WithOwnBuffer() => this with { Spec = Spec.ToArray() };
 
     public ISchedule? Parse(long startMs)
     {
-        var terms = TaskDefinition.Parser.ParseFrom(Terms.Span);
-        if (ScheduleParser.Parse(terms.Format, terms.Timezone, startMs) is not ScheduleParse.Parsed parsed)
+        var spec = TaskDefinition.Parser.ParseFrom(Spec.Span);
+        if (ScheduleParser.Parse(spec.Format, spec.Timezone, startMs) is not ScheduleParse.Parsed parsed)
             return null;
         return Calendar is var (rule, days) ? rule.RuleBy(days).Apply(parsed) : parsed.Schedule;
     }
 
     public bool Equals(ScheduleKey other) =>
         Next == other.Next && EndAtMs == other.EndAtMs && RunsLeft == other.RunsLeft && Calendar == other.Calendar
-        && Terms.Span.SequenceEqual(other.Terms.Span);
+        && Spec.Span.SequenceEqual(other.Spec.Span);
 
     public override int GetHashCode()
     {
         var hash = new HashCode();
-        hash.AddBytes(Terms.Span);
+        hash.AddBytes(Spec.Span);
         hash.Add(Next);
         return hash.ToHashCode();
     }

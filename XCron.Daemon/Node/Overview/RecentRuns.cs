@@ -480,7 +480,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var delayMs = run.StartMs - run.ScheduledMs;
         if (run.Attempt != 1 || delayMs <= OnTimeMs)
             return false;
-        if (delayMs <= OnTimeMs + task.Definition.Terms.JitterMs)
+        if (delayMs <= OnTimeMs + task.Definition.Spec.JitterMs)
             return false;
 
         // A run that has waited for its queue, or for the run of its predecessor (AfterRun), is not late.

@@ -102,7 +102,7 @@ internal sealed record Backlog(BlockingTime Root, TimeView? Time, long Waiting)
                 debt.State == DebtState.Dismissed && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
         }
 
-        var maxRuns = task.Definition.Terms.MaxRuns;
+        var maxRuns = task.Definition.Spec.MaxRuns;
         if (maxRuns != 0)
             count = Math.Min(count, maxRuns - task.CountedRuns);
         return Math.Max(0, count);
@@ -114,7 +114,7 @@ internal sealed record Backlog(BlockingTime Root, TimeView? Time, long Waiting)
         if (time.Task?.Ledger is not { } ledger)
             return long.MaxValue;
         var debt = ledger.Debts.FirstOrDefault(debt => debt.ScheduledMs == time.ScheduledMs);
-        return debt.DeadlineMs != 0 ? debt.DeadlineMs : time.ScheduledMs + ledger.Terms.WithinMs;
+        return debt.DeadlineMs != 0 ? debt.DeadlineMs : time.ScheduledMs + ledger.Spec.WithinMs;
     }
 
     /// <summary>

@@ -35,7 +35,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskRunsView view, long nowM
         && !ScheduleParser.CountsFromStart(definition.Format);
 
     private Zone Zone =>
-        field ??= ZoneCatalog.TryFind(FirstStep.Definition.Terms.Timezone, out var zone) ? zone : Zone.Utc;
+        field ??= ZoneCatalog.TryFind(FirstStep.Definition.Spec.Timezone, out var zone) ? zone : Zone.Utc;
 
     private Lazy<bool> RunsOnceADay => field ??= new(() => BusinessDays.ZoneOf(FirstStep) is not null);
 

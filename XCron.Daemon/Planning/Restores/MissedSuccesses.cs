@@ -121,7 +121,7 @@ internal static class MissedSuccesses
         var followedTimes = followerView.Runs.Where(static run => run.AfterRun.Length > 0)
             .Select(static run => run.ScheduledMs);
         var startTimes = steps.Append(followerView.Task)
-            .Select(static step => Math.Max(step.CreateTimeMs, step.Definition.Terms.StartAtMs - 1));
+            .Select(static step => Math.Max(step.CreateTimeMs, step.Definition.Spec.StartAtMs - 1));
         var afterMs = followedTimes.Concat(startTimes).Max();
 
         var chainNextDueMs = steps[^1].NextDueMs;
@@ -131,7 +131,7 @@ internal static class MissedSuccesses
         // Only the newest times are listed. Times that the follower cannot have missed must not take all that room. So
         // the search stops at the follower's end, and before the latest times that the chain still owes.
         var follower = followerView.Task;
-        var followerEndMs = follower.FollowerEndMs(follower.Definition.Terms);
+        var followerEndMs = follower.FollowerEndMs(follower.Definition.Spec);
         if (followerEndMs != 0)
             untilMs = Math.Min(untilMs, followerEndMs);
 

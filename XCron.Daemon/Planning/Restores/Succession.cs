@@ -122,7 +122,7 @@ internal sealed class Succession
         restored = TakeRuns(restored, times);
         restored = TakeUnresolved(restored, times);
 
-        var maxRuns = restored.Definition.Terms.MaxRuns;
+        var maxRuns = restored.Definition.Spec.MaxRuns;
         if (maxRuns == 0 || restored.CountedRuns < maxRuns)
             return restored;
 
@@ -142,10 +142,10 @@ internal sealed class Succession
 
     private static bool HaveSameSchedule(TaskRecord one, TaskRecord other)
     {
-        var terms = one.Definition.Terms;
-        var others = other.Definition.Terms;
-        return (terms.Format, terms.Timezone) == (others.Format, others.Timezone)
-            && !ScheduleParser.CountsFromStart(terms.Format)
+        var spec = one.Definition.Spec;
+        var others = other.Definition.Spec;
+        return (spec.Format, spec.Timezone) == (others.Format, others.Timezone)
+            && !ScheduleParser.CountsFromStart(spec.Format)
             && one.Definition.Calendar == other.Definition.Calendar;
     }
 
@@ -322,7 +322,7 @@ internal sealed class Succession
     {
         var firstUnusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
         var lastMs = Math.Min(_replacedView.ForgottenUntilMs, firstUnusedMs == 0 ? _nowMs : firstUnusedMs - 1);
-        var firstMs = Math.Max(Replaced.CreateTimeMs + 1, Replaced.Definition.Terms.StartAtMs);
+        var firstMs = Math.Max(Replaced.CreateTimeMs + 1, Replaced.Definition.Spec.StartAtMs);
         if (!HaveSameSchedule(restored, Replaced) && _dueTimesOf(Replaced) is { } other)
         {
             for (var compared = 0; compared < MaxCompared; compared++)
@@ -360,7 +360,7 @@ internal sealed class Succession
         {
             var timeMs = time.ScheduledMs;
             var debt = backupLedger.Find(timeMs)
-                ?? new Debt(timeMs, time.Debt?.DeadlineMs ?? timeMs + backupLedger.Terms.WithinMs);
+                ?? new Debt(timeMs, time.Debt?.DeadlineMs ?? timeMs + backupLedger.Spec.WithinMs);
             var restoredWillSend = restored.IsStillDue(timeMs) && IsDue(due, timeMs);
 
             // The ledger keeps a dismissal until a run reaches the time.
@@ -380,7 +380,7 @@ internal sealed class Succession
             .Limit(restored.Ledger, [.. debts.Values.OrderBy(static debt => debt.ScheduledMs)]);
 
         // With only_latest, the last success of the replaced task pays for all times before it.
-        if (ledger.Terms.OnlyLatest && times.FindLast(static time => time.Status == TimeStatus.Succeeded) is { } paid)
+        if (ledger.Spec.OnlyLatest && times.FindLast(static time => time.Status == TimeStatus.Succeeded) is { } paid)
             ledger = ledger.Free(paid.ScheduledMs, _nowMs);
         return restored with { Ledger = ledger };
 

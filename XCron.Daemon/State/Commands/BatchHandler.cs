@@ -135,10 +135,10 @@ internal static class BatchHandler
         if (!AreOldTimesStillDue(update, task))
             return null;
 
-        var terms = update.Definition.View.Terms;
+        var spec = update.Definition.View.Spec;
         var queuedMs = update.DropsQueued ? update.QueuedDueMs : task.QueuedDueMs;
         var runs = task.CountedRuns + (queuedMs != 0 ? 1 : 0);
-        if (terms.MaxRuns != 0 && runs >= terms.MaxRuns)
+        if (spec.MaxRuns != 0 && runs >= spec.MaxRuns)
             return null;
 
         var usedMs = new RecordRunsView(task).LastDueMs;
@@ -159,8 +159,8 @@ internal static class BatchHandler
         // If the expression stays, the task's own next due time is right, so the update takes it. DropsQueued shows
         // whether it stays, because the proposer sets that field whenever the expression changes.
         var keepsExpression = !update.DropsQueued;
-        var isWithinTerms = task.NextDueMs > terms.StartAtMs && (terms.EndAtMs == 0 || task.NextRunMs <= terms.EndAtMs);
-        return keepsExpression && isWithinTerms
+        var isWithinSpec = task.NextDueMs > spec.StartAtMs && (spec.EndAtMs == 0 || task.NextRunMs <= spec.EndAtMs);
+        return keepsExpression && isWithinSpec
             ? new UpdateTask(update) { NextDueMs = task.NextDueMs, NextDelayMs = task.NextDelayMs, Plan = null }
             : null;
     }

@@ -65,7 +65,7 @@ internal static class DismissHandler
 
         // With only_latest, users see all unsettled times as one.
         var dismissed = endedDebts + timesWithoutDebt + dueTimes;
-        if (before.Ledger is { Terms.OnlyLatest: true })
+        if (before.Ledger is { Spec.OnlyLatest: true })
             dismissed = Math.Min(dismissed, 1);
         var changesFuture = DismissedAheadUntilMs(before, command.NowMs, tables.Version)
             != DismissedAheadUntilMs(after, command.NowMs, tables.Version);
@@ -107,7 +107,7 @@ internal static class DismissHandler
     {
         if (!tables.Version.Has(Rule.StoredDismissals))
             return timeMs;
-        if (task.Ledger is not { Terms.OnlyLatest: true, Debts: [var oldest, .., var newest] })
+        if (task.Ledger is not { Spec.OnlyLatest: true, Debts: [var oldest, .., var newest] })
             return timeMs;
         var isBetween = oldest.ScheduledMs < timeMs && timeMs < newest.ScheduledMs;
         if (!isBetween)
@@ -138,7 +138,7 @@ internal static class DismissHandler
 
     private static long CountEndedDebts(Ledger before, Ledger after)
     {
-        if (before.Terms.OnlyLatest)
+        if (before.Spec.OnlyLatest)
             return before.Debts.Length == after.Debts.Length ? 0 : 1;
         return before.CountDebts() - after.CountDebts();
     }

@@ -176,8 +176,8 @@ internal sealed class RestoreTrial(ITaskLookup real)
     {
         if (real.Queues.Of(definition) is { } queue && Tables.Queues.Find(queue.Name) is null)
             Tables.Queues.Add(queue.Name, queue.Limits);
-        if (definition.Calendar is { } terms && Tables.Calendars.Find(terms.Name) is null
-            && real.Calendars.Find(terms.Name) is { } calendar)
+        if (definition.Calendar is { } spec && Tables.Calendars.Find(spec.Name) is null
+            && real.Calendars.Find(spec.Name) is { } calendar)
             Tables.Calendars.Put(calendar);
     }
 

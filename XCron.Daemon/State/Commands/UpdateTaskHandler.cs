@@ -174,14 +174,14 @@ internal static class UpdateTaskHandler
     /// <summary>Starts, changes or ends the ledger, as done_within and only_latest of the new definition say.</summary>
     private static TaskRecord UpdateWatch(StateTables tables, TaskRecord before, TaskRecord after, UpdateTask command)
     {
-        var terms = command.Definition.View.Watch;
-        if (terms.OnlyLatest && tables.Version.Has(Rule.LastingDismissals))
+        var spec = command.Definition.View.Watch;
+        if (spec.OnlyLatest && tables.Version.Has(Rule.LastingDismissals))
             after = DebtRules.FreeDismissed(after, tables.Failures, tables.Version);
 
         // A follower has no done_within of its own. Its chain decides whether it stays watched. Without
         // FollowersKeepDebts, a task first loses its ledger when it becomes a follower.
         var keepsLedger = after.IsFollower && (before.IsFollower || tables.Version.Has(Rule.FollowersKeepDebts));
-        return keepsLedger ? after : DebtRules.Watch(after, terms, command.NowMs);
+        return keepsLedger ? after : DebtRules.Watch(after, spec, command.NowMs);
     }
 
     /// <summary>

@@ -110,7 +110,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
             ? Encoding.UTF8.GetString(names).Split(' ')
             : [];
 
-    public WatchTerms Watch => Type == TaskType.OneShot
+    public WatchSpec Watch => Type == TaskType.OneShot
         ? default
         : new(LongAt(DefinitionTag.DoneWithinMs), NumberAt(DefinitionTag.OnlyLatest) != 0);
 
@@ -124,58 +124,58 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     public bool IsManual => FormatWith("@manual"u8) is { } format && ScheduleParser.IsManual(format);
 
     /// <summary>Null for a task without a calendar. A one-time task never has one.</summary>
-    public CalendarTerms? Calendar =>
+    public CalendarSpec? Calendar =>
         Type != TaskType.OneShot && BytesAt(DefinitionTag.Calendar) is [_, ..] name
-            ? new CalendarTerms(
+            ? new CalendarSpec(
                 Encoding.UTF8.GetString(name),
                 HasChosenSkip ? DayOff.Skip : (DayOff)NumberAt(DefinitionTag.DayOff),
                 Find(DefinitionTag.WorkingDays) is { AtEnd: false } days ? (long)days.ReadVarint() : 0)
             : null;
 
-    public bool HasChosenSkip => NumberAt(DefinitionTag.DayOff) == CalendarTerms.ChosenSkip;
+    public bool HasChosenSkip => NumberAt(DefinitionTag.DayOff) == CalendarSpec.ChosenSkip;
 
-    public ScheduleTerms Terms
+    public ScheduleSpec Spec
     {
         get
         {
-            var terms = new ScheduleTerms(TaskType.Unspecified, "", "", Misfire.FireOnce);
+            var spec = new ScheduleSpec(TaskType.Unspecified, "", "", Misfire.FireOnce);
             var reader = new WireReader(Bytes);
             while (!reader.AtEnd)
             {
                 switch (reader.ReadTag())
                 {
                     case DefinitionTag.Type:
-                        terms.Type = (TaskType)(int)reader.ReadVarint();
+                        spec.Type = (TaskType)(int)reader.ReadVarint();
                         break;
                     case DefinitionTag.Format:
-                        terms.Format = Encoding.UTF8.GetString(reader.ReadBytes());
+                        spec.Format = Encoding.UTF8.GetString(reader.ReadBytes());
                         break;
                     case DefinitionTag.Timezone:
-                        terms.Timezone = Encoding.UTF8.GetString(reader.ReadBytes());
+                        spec.Timezone = Encoding.UTF8.GetString(reader.ReadBytes());
                         break;
                     case DefinitionTag.Misfire:
-                        terms.Misfire = (Misfire)(int)reader.ReadVarint();
+                        spec.Misfire = (Misfire)(int)reader.ReadVarint();
                         break;
                     case DefinitionTag.DeadlineMs:
-                        terms.DeadlineMs = (long)reader.ReadVarint();
+                        spec.DeadlineMs = (long)reader.ReadVarint();
                         break;
                     case DefinitionTag.Overlap:
-                        terms.Overlap = (Overlap)(int)reader.ReadVarint();
+                        spec.Overlap = (Overlap)(int)reader.ReadVarint();
                         break;
                     case DefinitionTag.JitterMs:
-                        terms.JitterMs = (long)reader.ReadVarint();
+                        spec.JitterMs = (long)reader.ReadVarint();
                         break;
                     case DefinitionTag.StartAtMs:
-                        terms.StartAtMs = (long)reader.ReadVarint();
+                        spec.StartAtMs = (long)reader.ReadVarint();
                         break;
                     case DefinitionTag.EndAtMs:
-                        terms.EndAtMs = (long)reader.ReadVarint();
+                        spec.EndAtMs = (long)reader.ReadVarint();
                         break;
                     case DefinitionTag.MaxRuns:
-                        terms.MaxRuns = (long)reader.ReadVarint();
+                        spec.MaxRuns = (long)reader.ReadVarint();
                         break;
                     case DefinitionTag.AsyncTimeoutMs:
-                        terms.IsAsync = reader.ReadVarint() != 0;
+                        spec.IsAsync = reader.ReadVarint() != 0;
                         break;
                     case var tag:
                         reader.Skip(tag);
@@ -183,7 +183,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
                 }
             }
 
-            return terms;
+            return spec;
         }
     }
 
@@ -345,7 +345,7 @@ internal static class DefinitionViews
 }
 
 /// <summary>The parts of a task's definition that decide when it runs.</summary>
-internal record struct ScheduleTerms(TaskType Type, string Format, string Timezone, Misfire Misfire)
+internal record struct ScheduleSpec(TaskType Type, string Format, string Timezone, Misfire Misfire)
 {
     public Overlap Overlap { get; set; }
 
@@ -366,7 +366,7 @@ internal record struct ScheduleTerms(TaskType Type, string Format, string Timezo
 }
 
 /// <summary>The options done_within, which is 0 for a task that is not watched, and only_latest.</summary>
-internal record struct WatchTerms(long WithinMs, bool OnlyLatest);
+internal record struct WatchSpec(long WithinMs, bool OnlyLatest);
 
 /// <summary>The tags of an encoded TaskDefinition's fields that are read in place.</summary>
 internal static class DefinitionTag

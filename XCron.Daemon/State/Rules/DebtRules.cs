@@ -23,16 +23,16 @@ internal static class DebtRules
     private const int MaxPassedDismissals = 100;
 
     /// <summary>
-    /// Starts, changes or ends the watch over a task. The terms are the task's own or inherited, and a WithinMs of 0
+    /// Starts, changes or ends the watch over a task. The spec is the task's own or inherited, and a WithinMs of 0
     /// means no watch. If the watch starts, due times up to <paramref name="sinceMs"/> owe nothing.
     /// </summary>
-    public static TaskRecord Watch(TaskRecord task, WatchTerms terms, long sinceMs)
+    public static TaskRecord Watch(TaskRecord task, WatchSpec spec, long sinceMs)
     {
-        if (terms.WithinMs == 0)
+        if (spec.WithinMs == 0)
             return task.Ledger is null ? task : task with { Ledger = null };
         if (task.Ledger is not { } ledger)
-            return task with { Ledger = new Ledger { Terms = terms, FreeUntilMs = sinceMs } };
-        return ledger.Terms == terms ? task : ChangeTerms(task, ledger, terms);
+            return task with { Ledger = new Ledger { Spec = spec, FreeUntilMs = sinceMs } };
+        return ledger.Spec == spec ? task : ChangeSpec(task, ledger, spec);
     }
 
     /// <summary>The times that a command lists, in its order.</summary>
@@ -49,15 +49,15 @@ internal static class DebtRules
     public static bool IsReplanned(TaskRecord task, Debt debt) =>
         debt.State != DebtState.Dismissed && !task.Ledger!.StandsForOlderTimes(debt) && IsUnused(task, debt);
 
-    private static TaskRecord ChangeTerms(TaskRecord task, Ledger ledger, WatchTerms terms)
+    private static TaskRecord ChangeSpec(TaskRecord task, Ledger ledger, WatchSpec spec)
     {
         // The deadlines of a follower were set by its predecessor.
         var debts = ledger.Debts.Select(debt => debt.State == DebtState.InTime && !task.IsFollower
-            ? debt with { DeadlineMs = debt.ScheduledMs + terms.WithinMs }
+            ? debt with { DeadlineMs = debt.ScheduledMs + spec.WithinMs }
             : debt);
 
         // Setting NextOwedMs back lets the next due times be named again. That is always safe.
-        return task with { Ledger = Limit(ledger with { Terms = terms, NextOwedMs = 0 }, [.. debts]) };
+        return task with { Ledger = Limit(ledger with { Spec = spec, NextOwedMs = 0 }, [.. debts]) };
     }
 
     /// <summary>Makes debts of the due times that a command lists. Naming a time twice changes nothing.</summary>
@@ -75,7 +75,7 @@ internal static class DebtRules
         foreach (var timeMs in TimesOf(owed))
         {
             if (timeMs > ledger.OlderUntilMs)
-                Add(view, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
+                Add(view, debts, new Debt(timeMs, timeMs + ledger.Spec.WithinMs));
         }
 
         if (owed.HasLater)
@@ -93,7 +93,7 @@ internal static class DebtRules
             return null;
 
         // The follower shares the deadline. If the predecessor has missed it, the follower gets done_within from now.
-        var ownDeadlineMs = deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Terms.WithinMs;
+        var ownDeadlineMs = deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Spec.WithinMs;
         var debt = new Debt(run.ScheduledMs, ownDeadlineMs)
         {
             Status = run.Status == RunStatus.Ok ? null : run.Status,
@@ -109,14 +109,14 @@ internal static class DebtRules
     /// <summary>A follower owes a time again, because a backfill has repeated that time in its predecessor.</summary>
     public static TaskRecord OweAgain(TaskRecord task, long timeMs, long nowMs)
     {
-        if (task.Ledger is not { Terms.OnlyLatest: false } ledger)
+        if (task.Ledger is not { Spec.OnlyLatest: false } ledger)
             return task;
 
         var isInLedger = ledger.Find(timeMs) is not null || timeMs <= ledger.OlderUntilMs;
         if (isInLedger)
             return task;
 
-        var debt = new Debt(timeMs, nowMs + ledger.Terms.WithinMs);
+        var debt = new Debt(timeMs, nowMs + ledger.Spec.WithinMs);
         if (task.Runs.FindAt(timeMs) is null)
         {
             var latest = new RecordRunsView(task).Runs.Find(run => run.ScheduledMs == timeMs);
@@ -165,7 +165,7 @@ internal static class DebtRules
     /// </summary>
     public static TaskRecord FreeDismissed(TaskRecord task, IFailedRuns failures, ClusterVersion version)
     {
-        if (task is not { IsFollower: false, Ledger: { Terms.OnlyLatest: false } ledger })
+        if (task is not { IsFollower: false, Ledger: { Spec.OnlyLatest: false } ledger })
             return task;
         var view = new TaskRunsView(task, failures);
         var firstUnsettledMs = view.FirstUnsettledMs;
@@ -200,7 +200,7 @@ internal static class DebtRules
         // deadline too.
         var deadlineMs = task.NextDueMs == 0
             ? long.MaxValue
-            : Math.Max(task.NextDueMs, ledger.NextOwedMs) + ledger.Terms.WithinMs;
+            : Math.Max(task.NextDueMs, ledger.NextOwedMs) + ledger.Spec.WithinMs;
         return Math.Min(deadlineMs, ledger.Listed.Summary.NextDeadlineMs);
     }
 

@@ -71,9 +71,9 @@ internal static class FollowerRules
         if (follower.IsFinished && !follower.Ordering.SendsEveryTime)
             return false;
 
-        var terms = follower.Definition.Terms;
-        var endMs = follower.FollowerEndMs(terms);
-        return timeMs >= terms.StartAtMs && (endMs == 0 || timeMs <= endMs);
+        var spec = follower.Definition.Spec;
+        var endMs = follower.FollowerEndMs(spec);
+        return timeMs >= spec.StartAtMs && (endMs == 0 || timeMs <= endMs);
     }
 
     /// <summary>Finishes a follower that has reached its end_at or max_runs. Otherwise returns null.</summary>
@@ -82,7 +82,7 @@ internal static class FollowerRules
         if (follower is not { IsFollower: true, Runs.IsEmpty: true, Phase: TaskPhase.Scheduled })
             return null;
 
-        var endMs = follower.FollowerEndMs(follower.Definition.Terms);
+        var endMs = follower.FollowerEndMs(follower.Definition.Spec);
         if (endMs == 0 || endMs > nowMs)
             return null;
 

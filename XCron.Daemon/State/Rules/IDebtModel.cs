@@ -9,7 +9,7 @@ namespace XCron.Daemon.State.Rules;
 /// </summary>
 internal interface IDebtModel
 {
-    static IDebtModel Of(Ledger ledger) => ledger.Terms.OnlyLatest ? LatestDebts.Model : EachTimeDebts.Model;
+    static IDebtModel Of(Ledger ledger) => ledger.Spec.OnlyLatest ? LatestDebts.Model : EachTimeDebts.Model;
 
     /// <summary>The deadline of the debt that a success pays, or 0 if it pays none.</summary>
     long DeadlineOf(Ledger ledger, FinishedRun success, long nextDueMs);

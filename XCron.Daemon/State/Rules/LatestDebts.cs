@@ -25,7 +25,7 @@ internal sealed class LatestDebts : IDebtModel
         // before Monday and a person runs Tuesday, that pays for Monday, so Monday's deadline counts.
         var firstUnnamedMs = Math.Max(nextDueMs, ledger.NextOwedMs);
         var paysUnnamedTime = firstUnnamedMs > ledger.SettledUntilMs && firstUnnamedMs <= timeMs;
-        return (paysUnnamedTime ? firstUnnamedMs : timeMs) + ledger.Terms.WithinMs;
+        return (paysUnnamedTime ? firstUnnamedMs : timeMs) + ledger.Spec.WithinMs;
     }
 
     public Ledger Pay(Ledger ledger, FinishedRun success) => ledger.Free(success.ScheduledMs, success.EndMs);

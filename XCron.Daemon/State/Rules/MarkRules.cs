@@ -41,7 +41,7 @@ internal static class MarkRules
     /// them.
     /// </summary>
     public static bool BeginsLedger(TaskRecord before, TaskRecord after, ClusterVersion version) =>
-        !before.IsWatched && after.Ledger is { Terms.OnlyLatest: false } && version.Has(Rule.WatchSettlesNothing);
+        !before.IsWatched && after.Ledger is { Spec.OnlyLatest: false } && version.Has(Rule.WatchSettlesNothing);
 
     /// <summary>Marks all runs that may still need a success as unknown to the ledger.</summary>
     public static TaskRecord MarkExtra(TaskRecord task) => task with
@@ -93,7 +93,7 @@ internal static class MarkRules
         // A time up to FreeUntilMs has no debt, for example because it was due before the task was watched. With
         // only_latest, or before release 0.7, it counts as settled. Otherwise it still needs a success, and gets Extra.
         var isFreeTime = !run.IsByHand && run.ScheduledMs <= ledger.FreeUntilMs;
-        var areFreeTimesSettled = ledger.Terms.OnlyLatest || !version.Has(Rule.WatchSettlesNothing);
+        var areFreeTimesSettled = ledger.Spec.OnlyLatest || !version.Has(Rule.WatchSettlesNothing);
         if (isFreeTime && areFreeTimesSettled)
             return RunMarks.None;
 

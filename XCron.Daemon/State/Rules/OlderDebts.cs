@@ -33,7 +33,7 @@ internal static class OlderDebts
         var earlier = debts.FindAll(debt => debt.ScheduledMs < older.FirstMs && debt.State != DebtState.Dismissed);
         var first = earlier.Count > 0 ? earlier[0] : debts.Find(debt => debt.ScheduledMs == older.FirstMs);
         if (first == default || first.State == DebtState.Dismissed)
-            first = new Debt(older.FirstMs, older.FirstMs + ledger.Terms.WithinMs);
+            first = new Debt(older.FirstMs, older.FirstMs + ledger.Spec.WithinMs);
 
         debts.RemoveAll(debt => debt.ScheduledMs <= older.LastMs);
         debts.Insert(0, first);

@@ -321,13 +321,13 @@ internal static class RunEnding
         if (delayMs == 0)
             return null;
 
-        var terms = record.Definition.Terms;
-        var dueMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, terms.StartAtMs) + delayMs;
-        var hasHadMaxRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;
-        var isAfterEnd = terms.EndAtMs != 0 && dueMs > terms.EndAtMs;
+        var spec = record.Definition.Spec;
+        var dueMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, spec.StartAtMs) + delayMs;
+        var hasHadMaxRuns = spec.MaxRuns != 0 && record.CountedRuns >= spec.MaxRuns;
+        var isAfterEnd = spec.EndAtMs != 0 && dueMs > spec.EndAtMs;
         if (hasHadMaxRuns || isAfterEnd)
             return null;
-        var mostJitterMs = terms.EndAtMs == 0 ? terms.JitterMs : Math.Min(terms.JitterMs, terms.EndAtMs - dueMs);
+        var mostJitterMs = spec.EndAtMs == 0 ? spec.JitterMs : Math.Min(spec.JitterMs, spec.EndAtMs - dueMs);
         return record with
         {
             NextDueMs = dueMs,

@@ -20,7 +20,7 @@ internal static class SettledRules
     public static bool AreKeptBy(TaskRecord task)
     {
         if (task.Ledger is { } ledger)
-            return !ledger.Terms.OnlyLatest;
+            return !ledger.Spec.OnlyLatest;
 
         var isStepOfBackfill = task.Backfill is { FirstTask.Value: not 0 };
         return task.Settled is not null || isStepOfBackfill;

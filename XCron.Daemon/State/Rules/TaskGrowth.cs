@@ -110,7 +110,7 @@ internal static class TaskGrowth
     /// Roughly all the memory that a new task with this definition will count for, or 0 for an empty definition.
     /// <paramref name="inherited"/> is the watch of its predecessor, if the task is a follower.
     /// </summary>
-    public static long WithTask(EncodedDefinition definition, WatchTerms inherited = default)
+    public static long WithTask(EncodedDefinition definition, WatchSpec inherited = default)
     {
         if (definition.IsEmpty)
             return 0;
@@ -156,7 +156,7 @@ internal static class TaskGrowth
             record.IsFollower,
             earlierRuns: Math.Max(0, record.RunCount + record.MissedCount - 1),
             earlierBytes: record.History?.Earlier.Length ?? 0,
-            watchInForce: record.Ledger?.Terms,
+            watchInForce: record.Ledger?.Spec,
             debts: record.Ledger?.Count ?? 0);
 
         // The open runs of a follower have used their part of the reserve.
@@ -171,7 +171,7 @@ internal static class TaskGrowth
     /// </summary>
     private static long OfPeriodic(
         EncodedDefinition definition, bool isFollower, long earlierRuns, int earlierBytes,
-        WatchTerms? watchInForce = null, int debts = 0)
+        WatchSpec? watchInForce = null, int debts = 0)
     {
         if (definition.Type != TaskType.Periodic)
             return 0;
@@ -222,7 +222,7 @@ internal static class TaskGrowth
         return tokenBytes + (OneNeed * definition.Needs.Length);
     }
 
-    private static int OfLedger(WatchTerms watch, int debts)
+    private static int OfLedger(WatchSpec watch, int debts)
     {
         if (watch.WithinMs == 0)
             return 0;

@@ -28,7 +28,7 @@ internal sealed record Ledger
         Comparer<Debt>.Create(static (one, other) => one.ScheduledMs.CompareTo(other.ScheduledMs));
 
     /// <summary>The task's done_within and only_latest. A follower has those of the first task in its chain.</summary>
-    public required WatchTerms Terms { get; init; }
+    public required WatchSpec Spec { get; init; }
 
     /// <summary>
     /// Due times up to this time owe nothing: they came before the task was watched, or were settled together.
@@ -89,7 +89,7 @@ internal sealed record Ledger
 
     /// <summary>The outstanding debts that users see, oldest first.</summary>
     public IEnumerable<Debt> Outstanding =>
-        Debts.Where(static debt => debt.State == DebtState.Outstanding).Take(Terms.OnlyLatest ? 1 : int.MaxValue);
+        Debts.Where(static debt => debt.State == DebtState.Outstanding).Take(Spec.OnlyLatest ? 1 : int.MaxValue);
 
     /// <summary>The number of outstanding times, and the oldest of them or 0.</summary>
     public (long Count, long OldestMs) CountOutstanding()
@@ -122,7 +122,7 @@ internal sealed record Ledger
     }
 
     /// <summary>An equal ledger that holds its debts only as bytes.</summary>
-    public Ledger CopyEncoded() => this with { Listed = Listed.CopyEncoded(Terms.WithinMs) };
+    public Ledger CopyEncoded() => this with { Listed = Listed.CopyEncoded(Spec.WithinMs) };
 
     /// <summary>
     /// Ends all debts up to a time. The older times are only counted, so they can end only together. Example: the first
@@ -152,7 +152,7 @@ internal sealed record Ledger
     /// <summary>Turns the number of times that the debts stand for into the number that users see.</summary>
     private long TotalOf(long count)
     {
-        if (Terms.OnlyLatest)
+        if (Spec.OnlyLatest)
             return Math.Min(count, 1);
         return count == 0 ? 0 : count + LaterCount;
     }

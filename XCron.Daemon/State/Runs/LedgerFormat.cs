@@ -31,7 +31,7 @@ internal static class LedgerFormat
         var withinMs = fields.Number(LedgerMessage.WithinMsFieldNumber);
         var ledger = new Ledger
         {
-            Terms = new WatchTerms(withinMs, fields.Flag(LedgerMessage.OnlyLatestFieldNumber)),
+            Spec = new WatchSpec(withinMs, fields.Flag(LedgerMessage.OnlyLatestFieldNumber)),
             FreeUntilMs = fields.Number(LedgerMessage.FreeUntilMsFieldNumber),
             DismissedUntilMs = fields.Number(LedgerMessage.DismissedUntilMsFieldNumber),
             NextOwedMs = fields.Number(LedgerMessage.NextOwedMsFieldNumber),
@@ -48,15 +48,15 @@ internal static class LedgerFormat
 
     private static void WriteFields(ref FieldWriter fields, Ledger ledger)
     {
-        fields.Number(LedgerMessage.WithinMsFieldNumber, ledger.Terms.WithinMs);
-        fields.Flag(LedgerMessage.OnlyLatestFieldNumber, ledger.Terms.OnlyLatest);
+        fields.Number(LedgerMessage.WithinMsFieldNumber, ledger.Spec.WithinMs);
+        fields.Flag(LedgerMessage.OnlyLatestFieldNumber, ledger.Spec.OnlyLatest);
         fields.Number(LedgerMessage.FreeUntilMsFieldNumber, ledger.FreeUntilMs);
         fields.Number(LedgerMessage.DismissedUntilMsFieldNumber, ledger.DismissedUntilMs);
         fields.Number(LedgerMessage.NextOwedMsFieldNumber, ledger.NextOwedMs);
         fields.Number(LedgerMessage.ChangedMsFieldNumber, ledger.ChangedMs);
         fields.Number(LedgerMessage.OlderCountFieldNumber, ledger.OlderCount);
         fields.Number(LedgerMessage.OlderUntilMsFieldNumber, ledger.OlderUntilMs);
-        fields.Bytes(LedgerMessage.DebtsFieldNumber, ledger.Listed.Encode(ledger.Terms.WithinMs));
+        fields.Bytes(LedgerMessage.DebtsFieldNumber, ledger.Listed.Encode(ledger.Spec.WithinMs));
         fields.Number(LedgerMessage.LaterCountFieldNumber, ledger.LaterCount);
         fields.Number(LedgerMessage.SkipUntilMsFieldNumber, ledger.SkipUntilMs);
     }

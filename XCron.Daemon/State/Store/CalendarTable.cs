@@ -39,7 +39,7 @@ internal sealed class CalendarTable
 
     /// <summary>Null if the task names no calendar, or if it does not exist.</summary>
     public StoredCalendar? Of(TaskRecord task) =>
-        task.Definition.Calendar is { } terms ? Find(terms.Name) : null;
+        task.Definition.Calendar is { } spec ? Find(spec.Name) : null;
 
     /// <summary>
     /// Whether the task's calendar has changed since its due times were computed. The plan of a task has the hash of
@@ -56,14 +56,14 @@ internal sealed class CalendarTable
     /// <param name="plan">Null if the definition names no calendar.</param>
     public bool TryPlan(EncodedDefinition definition, CalendarPlan? proposed, out CalendarPlan? plan)
     {
-        if (definition.Calendar is not { } terms)
+        if (definition.Calendar is not { } spec)
         {
             plan = null;
             return true;
         }
 
         plan = proposed ?? new CalendarPlan();
-        return Find(terms.Name) is not null;
+        return Find(spec.Name) is not null;
     }
 
     /// <summary>How many tasks use a calendar, including finished ones.</summary>

@@ -299,7 +299,7 @@ internal sealed record TaskRecord
     /// <summary>
     /// The done_within and only_latest of the task or of its chain. The default if the task is not watched.
     /// </summary>
-    public WatchTerms Watch => Ledger?.Terms ?? default;
+    public WatchSpec Watch => Ledger?.Spec ?? default;
 
     public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
 
@@ -458,8 +458,8 @@ internal sealed record TaskRecord
     /// <summary>
     /// When a follower finishes: 1 (now) if it has had its max_runs, otherwise its end_at. 0 means never.
     /// </summary>
-    public long FollowerEndMs(in ScheduleTerms terms) =>
-        terms.MaxRuns != 0 && CountedRuns >= terms.MaxRuns ? AtOnce : terms.EndAtMs;
+    public long FollowerEndMs(in ScheduleSpec spec) =>
+        spec.MaxRuns != 0 && CountedRuns >= spec.MaxRuns ? AtOnce : spec.EndAtMs;
 
     private RareFields Rare => _rare ?? RareFields.None;
 
@@ -516,7 +516,7 @@ internal sealed record TaskRecord
         if (NextDueMs != 0)
             return NextRunMs;
         if (IsFollower && !IsFinished)
-            return FollowerEndMs(Definition.Terms);
+            return FollowerEndMs(Definition.Spec);
         return IsNeverSwept ? Never : Math.Max(ExpireAtMs, KeptUntilMs);
     }
 

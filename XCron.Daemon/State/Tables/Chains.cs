@@ -346,7 +346,7 @@ internal sealed class Chains(StateTables tables)
 
     private void Owe(TaskRecord follower, FinishedRun skip)
     {
-        var deadlineMs = skip.ScheduledMs + follower.Ledger!.Terms.WithinMs;
+        var deadlineMs = skip.ScheduledMs + follower.Ledger!.Spec.WithinMs;
         SetLedger(follower, DebtRules.PassOn(follower, skip, deadlineMs));
     }
 
@@ -380,8 +380,8 @@ internal sealed class Chains(StateTables tables)
     private TaskRecord? InheritWatch(TaskRecord follower, TaskRecord predecessor)
     {
         var inherits = predecessor.IsWatched && follower.Definition.After!.When == AfterWhen.Succeeds;
-        var terms = inherits ? predecessor.Ledger!.Terms : default;
-        var changed = DebtRules.Watch(follower, terms, sinceMs: 0);
+        var spec = inherits ? predecessor.Ledger!.Spec : default;
+        var changed = DebtRules.Watch(follower, spec, sinceMs: 0);
         if (ReferenceEquals(changed, follower))
             return null;
 

@@ -30,7 +30,7 @@ internal static class FormerRules
     /// </summary>
     public static TaskRecord KeepDismissalsOf04(TaskRecord before, TaskRecord after, FailureLog failures)
     {
-        var owedEveryTime = before.Ledger is { Terms.OnlyLatest: false };
+        var owedEveryTime = before.Ledger is { Spec.OnlyLatest: false };
         return owedEveryTime && !after.IsWatched ? MarkSettled(before, after, failures) : after;
     }
 

@@ -16,8 +16,8 @@ namespace XCron.Daemon.State.Tables;
 internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
 {
     // The changed tasks before and after the changes, by name. Null means that no task has the name.
-    private readonly Dictionary<string, OrderTerms?> _before = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, OrderTerms?> _after = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OrderSpec?> _before = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OrderSpec?> _after = new(StringComparer.Ordinal);
 
     // The id that was given to Created, or null. With it, the applier has already accepted the task.
     private TaskId? _createdId;
@@ -27,10 +27,10 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     /// <param name="before">The stored task, or null for a new one.</param>
     /// <param name="after">Its new definition, or empty if it is deleted.</param>
     public OrderCheck Change(TaskRecord? before, EncodedDefinition after) =>
-        Change(TermsOf(before), after.IsEmpty ? null : OrderTerms.Of(before?.Id ?? default, after));
+        Change(SpecOf(before), after.IsEmpty ? null : OrderSpec.Of(before?.Id ?? default, after));
 
     /// <summary>Adds a new task. It may have been stored by now.</summary>
-    public OrderCheck Add(TaskId id, EncodedDefinition definition) => Change(null, OrderTerms.Of(id, definition));
+    public OrderCheck Add(TaskId id, EncodedDefinition definition) => Change(null, OrderSpec.Of(id, definition));
 
     /// <summary>
     /// Adds a task that the applier has just created, so only warnings are left to find. Tasks that were created after
@@ -89,11 +89,11 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     {
         var graph = GraphOf(_before, warns: false);
         return [.. state.Needs.Names().SelectMany(state.Needs.Of).Distinct()
-            .Where(id => graph.FaultsOf(TermsOf(state.Find(id))).Any(static fault => fault.Blocks))];
+            .Where(id => graph.FaultsOf(SpecOf(state.Find(id))).Any(static fault => fault.Blocks))];
     }
 
-    private static OrderTerms? TermsOf(TaskRecord? task) =>
-        task is null ? null : OrderTerms.Of(task.Id, task.Definition);
+    private static OrderSpec? SpecOf(TaskRecord? task) =>
+        task is null ? null : OrderSpec.Of(task.Id, task.Definition);
 
     /// <summary>
     /// Whether the fault existed before. "Missing" also counts as old if the needed task was there but not watched,
@@ -107,7 +107,7 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
             && fault.Kind == OrderFaultKind.Missing;
     }
 
-    private OrderCheck Change(OrderTerms? before, OrderTerms? after)
+    private OrderCheck Change(OrderSpec? before, OrderSpec? after)
     {
         if (before == after)
             return this;
@@ -127,7 +127,7 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     }
 
     /// <summary>The stored tasks, with the changed tasks laid over them.</summary>
-    private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns)
+    private OrderGraph GraphOf(Dictionary<string, OrderSpec?> changed, bool warns)
     {
         // A new task closes no cycle and changes no stored link if the applier has accepted it, or if nothing waits for
         // it. The graph then skips the search for cycles, and may look up the start of a chain in the stored index.
@@ -138,8 +138,8 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
             Shortcut = isAfterChanges && keepsStoredLinks ? StoredStartOf : null,
         };
 
-        OrderTerms? Read(string name) =>
-            changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name));
+        OrderSpec? Read(string name) =>
+            changed.TryGetValue(name, out var task) ? task : SpecOf(state.FindByName(name));
     }
 
     /// <summary>The name of the stored step from which a task inherits its watch, or else the given name.</summary>
@@ -167,10 +167,10 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     /// Gets the nearest changed task up the chain, by name. If "b" runs after "a" and only "a" has changed, both "a"
     /// and "b" get "a".
     /// </param>
-    private List<OrderTerms> FindAffected(Dictionary<string, string> causes)
+    private List<OrderSpec> FindAffected(Dictionary<string, string> causes)
     {
         List<string> names = [.. _after.Keys.Order(StringComparer.Ordinal)];
-        List<OrderTerms> affected = [.. names.Select(name => _after[name]).OfType<OrderTerms>()];
+        List<OrderSpec> affected = [.. names.Select(name => _after[name]).OfType<OrderSpec>()];
         names.ForEach(name => causes[name] = name);
 
         // The list grows in the loop, so the followers of followers are visited too.
@@ -191,8 +191,8 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         return [.. affected, .. needing.Where(task => !causes.ContainsKey(task.Name))];
     }
 
-    private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) =>
-        ids.Where(id => !IsCreatedOrLater(id)).Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
+    private IEnumerable<OrderSpec> Stored(IEnumerable<TaskId> ids) =>
+        ids.Where(id => !IsCreatedOrLater(id)).Select(state.Find).Select(SpecOf).OfType<OrderSpec>();
 
     /// <summary>
     /// Whether this is the task given to <see cref="Created"/>, or a later task. A dry run has the id 0.

@@ -16,12 +16,12 @@ namespace XCron.Daemon.State.Tables;
 /// <param name="read">Finds a task by its name, or returns null.</param>
 /// <param name="warns">Whether to find warnings too, which takes a walk to the start of each task's chain.</param>
 /// <param name="mayHaveCycle">False skips the search for cycles.</param>
-internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, bool mayHaveCycle)
+internal sealed class OrderGraph(Func<string, OrderSpec?> read, bool warns, bool mayHaveCycle)
 {
-    private readonly Dictionary<string, OrderTerms?> _tasks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OrderSpec?> _tasks = new(StringComparer.Ordinal);
 
     // By name, the results of StartOf and IsAcyclic so far.
-    private readonly Dictionary<string, OrderTerms?> _starts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OrderSpec?> _starts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, bool> _isAcyclic = new(StringComparer.Ordinal);
 
     /// <summary>
@@ -29,7 +29,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
     /// </summary>
     public Func<string, string>? Shortcut { get; init; }
 
-    public IEnumerable<OrderFault> FaultsOf(OrderTerms? task)
+    public IEnumerable<OrderFault> FaultsOf(OrderSpec? task)
     {
         if (task is not { IsInOrder: true })
             yield break;
@@ -46,7 +46,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
     /// The first fault of one need. The needed task must be watched. A follower inherits done_within, so if "pay" needs
     /// "report", and "report" runs after each success of "import", then "import" is judged as the start of the chain.
     /// </summary>
-    private OrderFaultKind? FaultOf(OrderTerms task, string need)
+    private OrderFaultKind? FaultOf(OrderSpec task, string need)
     {
         var start = StartOf(Find(need));
         if (mayHaveCycle && !IsAcyclic(need) && WaitsFor(need, task.Name))
@@ -66,7 +66,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
         return null;
     }
 
-    private OrderTerms? Find(string name)
+    private OrderSpec? Find(string name)
     {
         if (_tasks.TryGetValue(name, out var task))
             return task;
@@ -76,7 +76,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
     }
 
     /// <summary>The task whose watch this one inherits, or itself. Null if a step is missing.</summary>
-    private OrderTerms? StartOf(OrderTerms? task)
+    private OrderSpec? StartOf(OrderSpec? task)
     {
         List<string> passed = [];
         while (task is { After: { } earlier, FollowsSuccesses: true })
@@ -140,7 +140,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
 
 /// <summary>The parts of a definition that decide whether tasks can wait for each other.</summary>
 /// <param name="Name">The name of the task. For a task without a name, it is "task" and the id.</param>
-internal sealed record OrderTerms(string Name)
+internal sealed record OrderSpec(string Name)
 {
     public string? After { get; private init; }
 
@@ -152,14 +152,14 @@ internal sealed record OrderTerms(string Name)
 
     public bool OnlyLatest { get; private init; }
 
-    public CalendarTerms? Calendar { get; private init; }
+    public CalendarSpec? Calendar { get; private init; }
 
     public string[] NeededNames => Needs.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     // The names are joined in one string, because a record compares strings by value but arrays by reference.
     private string Needs { get; init; } = "";
 
-    public static OrderTerms Of(TaskId id, EncodedDefinition definition)
+    public static OrderSpec Of(TaskId id, EncodedDefinition definition)
     {
         var after = definition.After;
         var watch = definition.Watch;

@@ -23,7 +23,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
     {
         if (task.Definition.IsWithoutAlert)
             return true;
-        return task.Ledger is { Terms.OnlyLatest: true } && task.OwnBodies?.LatestFailure is null;
+        return task.Ledger is { Spec.OnlyLatest: true } && task.OwnBodies?.LatestFailure is null;
     }
 
     /// <summary>A run has ended for good. A failure begins or continues an incident. A success can end it.</summary>
@@ -44,7 +44,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
 
         // With only_latest, only the failure of a run with its own body sends an alert. If the task has such a failure,
         // it does not fail quietly, but the failures of its other runs still stay out of the incident.
-        var laterRunCanMakeUp = !run.HasOwnBody && task.Ledger is { Terms.OnlyLatest: true };
+        var laterRunCanMakeUp = !run.HasOwnBody && task.Ledger is { Spec.OnlyLatest: true };
         if (FailsQuietly(task))
             End(open, run.EndMs, needsNotification: false);
         else if (!laterRunCanMakeUp)
@@ -130,7 +130,7 @@ internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliver
     private static IncidentKey DebtKey(TaskId id) => new(IncidentKind.RunsOutstanding, (ulong)id.Value);
 
     private static FinishedRun? AlertedFailureOf(TaskRecord task) =>
-        task.Ledger is { Terms.OnlyLatest: true } ? task.OwnBodies?.LatestFailure : task.OpenFailure;
+        task.Ledger is { Spec.OnlyLatest: true } ? task.OwnBodies?.LatestFailure : task.OpenFailure;
 
     /// <summary>How many outstanding times call for an alert, and the oldest of them. Both are 0 for none.</summary>
     private static (long Count, long OldestMs) AlertedDebtsOf(TaskRecord? task)

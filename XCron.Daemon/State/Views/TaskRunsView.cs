@@ -293,7 +293,7 @@ internal sealed class TaskRunsView(
         // No ledger tracks the times of an unwatched task, or runs with their own body.
         if (Task.Ledger is not { } ledger || time.HasOwnBody)
             return true;
-        if (ledger.Terms.OnlyLatest)
+        if (ledger.Spec.OnlyLatest)
             return time.ScheduledMs > ledger.SettledUntilMs;
 
         // A run with the mark Extra pays no debt, so the lack of a debt does not show that its time is settled.

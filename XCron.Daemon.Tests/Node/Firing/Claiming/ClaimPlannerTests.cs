@@ -244,10 +244,10 @@ internal sealed class ClaimPlannerTests
     [Test]
     public void A_schedule_that_does_not_move_on_is_refused()
     {
-        var terms = new ScheduleTerms(TaskType.Periodic, "stuck", "UTC", Misfire.FireOnce);
+        var spec = new ScheduleSpec(TaskType.Periodic, "stuck", "UTC", Misfire.FireOnce);
 
         Assert.That(
-            () => _planner.Plan(Waiting(Due), terms, new StuckSchedule(), Due + 1, null, 0, ClusterVersions.Newest),
+            () => _planner.Plan(Waiting(Due), spec, new StuckSchedule(), Due + 1, null, 0, ClusterVersions.Newest),
             Throws.TypeOf<InvalidDataException>());
     }
 
@@ -287,7 +287,7 @@ internal sealed class ClaimPlannerTests
 
     private ClaimRun? PlanOneShot(TaskRecord record, long nowMs) =>
         _planner.Plan(
-            record, new ScheduleTerms(TaskType.OneShot, "1581823751", "", Misfire.FireOnce), null, nowMs, null, 0,
+            record, new ScheduleSpec(TaskType.OneShot, "1581823751", "", Misfire.FireOnce), null, nowMs, null, 0,
             ClusterVersions.Newest);
 
     private ClaimRun? Plan(string format, Misfire misfire, TaskRecord record, long nowMs)
@@ -295,7 +295,7 @@ internal sealed class ClaimPlannerTests
         // The interval counts from a start that has Due on its grid.
         var parsed = (ScheduleParse.Parsed)ScheduleParser.Parse(format, "UTC", Due - 7 * Hour);
         return _planner.Plan(
-            record, new ScheduleTerms(TaskType.Periodic, format, "UTC", misfire), parsed.Schedule, nowMs, null, 0,
+            record, new ScheduleSpec(TaskType.Periodic, format, "UTC", misfire), parsed.Schedule, nowMs, null, 0,
             ClusterVersions.Newest);
     }
 

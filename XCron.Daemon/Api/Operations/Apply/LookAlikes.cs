@@ -92,7 +92,7 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
     private List<Match> Pair(Gained[] gained, TaskRecord[] lost)
     {
         List<Match> matches = [];
-        var terms = Array.ConvertAll(lost, static task => task.Definition.Terms);
+        var spec = Array.ConvertAll(lost, static task => task.Definition.Spec);
         foreach (var task in gained)
         {
             int[] alike = [.. Enumerable.Range(0, lost.Length).Where(index => IsAlike(task, index)).Take(2)];
@@ -107,12 +107,12 @@ internal sealed class LookAlikes(Renames renames, bool prunes, long nowMs)
 
         return matches;
 
-        bool IsAlike(Gained task, int index) => HasSameTerms(task, terms[index], nowMs - lost[index].CreateTimeMs);
+        bool IsAlike(Gained task, int index) => HasSameSpec(task, spec[index], nowMs - lost[index].CreateTimeMs);
     }
 
     /// <summary>Compares the parts of the schedule that one request can store in different ways.</summary>
     /// <param name="laterMs">How much later a start or end such as "+1h" is in the gained task.</param>
-    private static bool HasSameTerms(Gained task, in ScheduleTerms stored, long laterMs)
+    private static bool HasSameSpec(Gained task, in ScheduleSpec stored, long laterMs)
     {
         var declared = task.Definition;
         return (!task.NamesZone || declared.Timezone == stored.Timezone)

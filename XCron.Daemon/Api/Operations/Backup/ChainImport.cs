@@ -217,7 +217,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         if (!task.IsFollower)
             watched = DebtRules.Watch(task, task.Definition.Watch, sinceMs: 0);
         else if (joined is not null && !task.IsWatched)
-            watched = DebtRules.Watch(task, joined.Ledger!.Terms, sinceMs: 0);
+            watched = DebtRules.Watch(task, joined.Ledger!.Spec, sinceMs: 0);
         else
             return task;
 

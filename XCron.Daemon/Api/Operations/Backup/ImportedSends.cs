@@ -88,8 +88,8 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
     /// </summary>
     private long FindTimeStartedNow(TaskRecord task, long nowMs)
     {
-        var terms = task.Definition.Terms;
-        if (task.Runs.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow)
+        var spec = task.Definition.Spec;
+        if (task.Runs.CountUnderWay() > 0 && spec.Overlap != Overlap.Allow)
             return 0;
         var hasQueuedTime = task.QueuedDueMs != 0;
         if (WaitsForEarlier(task, hasQueuedTime ? task.QueuedDueMs : task.NextDueMs))
@@ -97,14 +97,14 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
 
         // An interval such as "every 2 hours" needs one of its due times to count from.
         var knownDueMs = task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs;
-        var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, knownDueMs) : null;
+        var schedule = spec.Type == TaskType.Periodic ? _schedules.Find(spec, knownDueMs) : null;
         if (hasQueuedTime
-            && _planner.PlanQueued(new(), task, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
+            && _planner.PlanQueued(new(), task, spec, schedule, nowMs).Action == ClaimAction.StartQueued)
             return task.QueuedDueMs;
         if (task.NextDueMs == 0 || task.NextRunMs > nowMs)
             return 0;
 
-        var claim = _planner.PlanDue(new() { Action = ClaimAction.Start }, task, terms, schedule, nowMs);
+        var claim = _planner.PlanDue(new() { Action = ClaimAction.Start }, task, spec, schedule, nowMs);
         if (claim.Action == ClaimAction.Start)
             return claim.ScheduledMs;
 

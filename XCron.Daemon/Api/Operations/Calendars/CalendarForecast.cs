@@ -60,18 +60,18 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 continue;
             }
 
-            var terms = task.Definition.Terms;
+            var spec = task.Definition.Spec;
 
             // This node may lack the time zone of the task. The task then counts as not checked.
-            if (_schedules.FindPlanner(task, terms, oldTable) is not { } oldPlanner
-                || _schedules.FindPlanner(task, terms, newTable) is not { } planner)
+            if (_schedules.FindPlanner(task, spec, oldTable) is not { } oldPlanner
+                || _schedules.FindPlanner(task, spec, newTable) is not { } planner)
                 continue;
 
             notChecked--;
 
             // The task is passed as both before and after, because only its calendar changes.
             if (task.IsWatched)
-                found.Add(effects.OfRuns(task, task, isWatched: true).Concat(OfDebts(task, terms, planner)));
+                found.Add(effects.OfRuns(task, task, isWatched: true).Concat(OfDebts(task, spec, planner)));
             if (task.Ordering.SendsEveryTime)
                 found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
 
@@ -86,7 +86,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             affected++;
             if (!IsDeclared(task.Definition.Name))
                 found.Add(DroppedPeriods.OfChange(task, before, after, _nowMs));
-            var runsNowMs = NewlyDueMs(old, next, terms);
+            var runsNowMs = NewlyDueMs(old, next, spec);
             if (runsNowMs != 0)
             {
                 runsNow++;
@@ -135,13 +135,13 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     }
 
     /// <summary>Warns of the debts that end because the new calendar does not have their times.</summary>
-    private IEnumerable<Wording> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
+    private IEnumerable<Wording> OfDebts(TaskRecord task, ScheduleSpec spec, CalendarPlanner planner)
     {
         var view = state.ViewOf(task);
         if (view.DebtCount == 0 || task.Ordering.SendsEveryTime)
             yield break;
 
-        var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
+        var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, spec, planner.Schedule, _nowMs)!;
         var replanned = state.ViewOf(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
 
         // With only_latest, a debt that gives way to another time is not lost, so only the numbers are compared.
@@ -156,20 +156,20 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     /// Returns the due time of a run that starts at once only because of the new calendar, or 0. For example, Monday's
     /// run is due at 02:00, and at noon Monday becomes a working day.
     /// </summary>
-    private long NewlyDueMs(ComingTimes old, ComingTimes next, in ScheduleTerms terms)
+    private long NewlyDueMs(ComingTimes old, ComingTimes next, in ScheduleSpec spec)
     {
-        var dueMs = RunsNowMs(next, terms);
-        return dueMs != 0 && dueMs != RunsNowMs(old, terms) ? dueMs : 0;
+        var dueMs = RunsNowMs(next, spec);
+        return dueMs != 0 && dueMs != RunsNowMs(old, spec) ? dueMs : 0;
     }
 
     /// <summary>Returns a due time that has passed and that the task's rule for misfires lets run now, or 0.</summary>
-    private long RunsNowMs(ComingTimes times, in ScheduleTerms terms)
+    private long RunsNowMs(ComingTimes times, in ScheduleSpec spec)
     {
         var task = times.Task;
         var isDue = task.Phase != TaskPhase.Paused && task.NextDueMs != 0 && task.NextRunMs <= _nowMs;
         if (!isDue)
             return 0;
-        if (terms.Overlap == Overlap.Skip && task.Runs.CountUnderWay() > 0)
+        if (spec.Overlap == Overlap.Skip && task.Runs.CountUnderWay() > 0)
             return 0;
 
         // With in_order, the run waits if an earlier time is unsettled. The ledger may still owe a day that this
@@ -178,7 +178,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             && state.Tasks.Order.BlockingTimeOf(
                 DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;
-        return _due.PlanDue(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
+        return _due.PlanDue(new() { Action = ClaimAction.Start }, task, spec, times.Schedule, _nowMs) switch
         {
             { Action: ClaimAction.Start } start => start.ScheduledMs,
 

@@ -11,11 +11,11 @@ namespace XCron.Daemon.Api.Operations.Calendars;
 /// <summary>
 /// Explains what a calendar does to the runs in the preview of a schedule: which days off skip or move runs.
 /// </summary>
-internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar)
+internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarSpec spec, StoredCalendar calendar)
 {
     private const int MaxDaysOff = 100;
 
-    private readonly WorkRule _rule = terms.RuleBy(calendar.Days);
+    private readonly WorkRule _rule = spec.RuleBy(calendar.Days);
 
     public ISchedule Schedule => _rule.Apply(parsed);
 
@@ -23,14 +23,14 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
     public DayOffResponse[] DaysOff(long afterMs, long lastRunMs)
     {
         // With working_days, such as "the last working day of the month", no run is skipped or moved.
-        if (terms.WorkingDays != 0)
+        if (spec.WorkingDays != 0)
             return [];
 
         // The runs of the days off just before the period can move into it. If the period begins on Monday, the search
         // begins after Friday, because Saturday's run moves to Monday.
         var firstDate = parsed.Zone.DateOf(afterMs);
         var lastDate = parsed.Zone.DateOf(lastRunMs);
-        if (terms.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), direction: -1) is { } working)
+        if (spec.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), direction: -1) is { } working)
             afterMs = parsed.Zone.EndOf(working);
         return
         [
@@ -48,7 +48,7 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
         ? ChangeWarnings.CalendarEnds(calendar.Name, calendar.Through)
         : null;
 
-    public Wording[] OfDroppedPeriods(long afterMs) => DroppedPeriods.Of(parsed, terms, calendar, afterMs);
+    public Wording[] OfDroppedPeriods(long afterMs) => DroppedPeriods.Of(parsed, spec, calendar, afterMs);
 
     /// <summary>The dates on which the expression alone is due, each once.</summary>
     private IEnumerable<DateOnly> DueDates(long afterMs)

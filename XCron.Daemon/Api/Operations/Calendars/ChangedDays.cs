@@ -48,7 +48,7 @@ internal sealed class ChangedDays
         ];
     }
 
-    public IEnumerable<Period> For(CalendarTerms terms) => terms switch
+    public IEnumerable<Period> For(CalendarSpec spec) => spec switch
     {
         // One changed day shifts the numbers of the working days in its whole month.
         { WorkingDays: not 0 } => _months,

@@ -23,10 +23,10 @@ internal sealed class ComingTimes
 
     public ComingTimes(TaskRecord task, CalendarPlanner planner, long nowMs)
     {
-        var terms = task.Definition.Terms;
+        var spec = task.Definition.Spec;
         Task = planner.AsReplanned(task, nowMs);
         Schedule = planner.Schedule;
-        _due = DuePlanner.DueTimesOf(task, terms, Schedule);
+        _due = DuePlanner.DueTimesOf(task, spec, Schedule);
         if (FirstMs == 0)
             return;
 
@@ -42,10 +42,10 @@ internal sealed class ComingTimes
             LastMs = ResumeMs == 0 ? _firstDayEndMs : 0;
         }
 
-        if (terms.MaxRuns != 0)
+        if (spec.MaxRuns != 0)
         {
             var queuedRuns = Task.QueuedDueMs != 0 ? 1 : 0;
-            LastMs = TimeOfRun(terms.MaxRuns - Task.CountedRuns - queuedRuns);
+            LastMs = TimeOfRun(spec.MaxRuns - Task.CountedRuns - queuedRuns);
         }
     }
 

@@ -174,17 +174,17 @@ internal sealed class ChangeEffects
     /// <summary>Warns a task with done_within that its due times between start_at and now get no runs.</summary>
     private static Wording[] OfPastStart(EncodedDefinition definition, long nowMs)
     {
-        if (definition.Watch.WithinMs == 0 || definition.Terms is not { StartAtMs: not 0 } terms)
+        if (definition.Watch.WithinMs == 0 || definition.Spec is not { StartAtMs: not 0 } spec)
             return [];
-        if (ScheduleParser.Parse(terms.Format, terms.Timezone, terms.StartAtMs) is not ScheduleParse.Parsed parsed)
+        if (ScheduleParser.Parse(spec.Format, spec.Timezone, spec.StartAtMs) is not ScheduleParse.Parsed parsed)
             return [];
-        var lastMs = parsed.Schedule.LatestAtOrBefore(nowMs, terms.StartAtMs - 1);
+        var lastMs = parsed.Schedule.LatestAtOrBefore(nowMs, spec.StartAtMs - 1);
         if (lastMs == 0)
             return [];
 
         var untilMs = parsed.Zone.EndOf(parsed.Zone.DateOf(lastMs)) + 1;
         var command = CommandLines.Backfill(
-            CommandLines.TargetOf(definition.Name, "TASK"), terms.StartAtMs, untilMs, again: false, parsed.Zone);
+            CommandLines.TargetOf(definition.Name, "TASK"), spec.StartAtMs, untilMs, again: false, parsed.Zone);
         var advice = parsed.Schedule is IntervalSchedule
             ? ChangeWarnings.BackfillNeedsCron
             : ChangeWarnings.BackfillWith(command);
@@ -346,7 +346,7 @@ internal sealed class ChangeEffects
     /// </summary>
     /// <param name="watch">What the task gets from the first task of its chain after the change. Null if the chain has
     /// no first task. The followers then stay as they are.</param>
-    private IEnumerable<Wording> OfDebts(PlannedTask change, TaskRecord task, WatchTerms? watch)
+    private IEnumerable<Wording> OfDebts(PlannedTask change, TaskRecord task, WatchSpec? watch)
     {
         var endsWatch = watch is { WithinMs: 0 };
         var keepsOnlyLatest = watch is { OnlyLatest: true };

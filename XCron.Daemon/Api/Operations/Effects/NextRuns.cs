@@ -33,13 +33,13 @@ internal static class NextRuns
     private static long RunsLeftAfter(Timetable timetable, long nowMs)
     {
         var task = timetable.First;
-        var terms = task.Definition.Terms;
-        if (terms.MaxRuns == 0)
+        var spec = task.Definition.Spec;
+        if (spec.MaxRuns == 0)
             return long.MaxValue;
 
         var overdue = timetable.CountComing(task.NextDueMs, nowMs);
-        var sendsEach = task.Ordering.SendsEveryTime || terms.Misfire == Misfire.FireAll;
+        var sendsEach = task.Ordering.SendsEveryTime || spec.Misfire == Misfire.FireAll;
         var queued = task.QueuedDueMs != 0 ? 1 : 0;
-        return terms.MaxRuns - task.CountedRuns - queued - (sendsEach ? overdue : Math.Min(1, overdue));
+        return spec.MaxRuns - task.CountedRuns - queued - (sendsEach ? overdue : Math.Min(1, overdue));
     }
 }

@@ -139,7 +139,7 @@ internal sealed class RunComparison(
             // For example, the task is due at 02:00, and at noon a new calendar makes this day a working day.
             var newTimeMs = next.Schedule.NextAfter(startMs - 1);
             var hasNewTimePassed = usualRuns > 0 && newTimeMs <= schedules.NowMs;
-            var hadBegunByThen = Math.Max(task.CreateTimeMs, changed.Definition.Terms.StartAtMs) < newTimeMs;
+            var hadBegunByThen = Math.Max(task.CreateTimeMs, changed.Definition.Spec.StartAtMs) < newTimeMs;
             if (hasNewTimePassed && hadBegunByThen && old.Schedule.Count(oldStartMs - 1, oldEndMs) == 0)
                 return ChangeWarnings.GapAtPastTime(gap, Format(newTimeMs, next));
         }

@@ -69,7 +69,7 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
 
         private const long CountedMs = ((CountedYears * 365) + 1) * 86_400_000L;
 
-        private readonly Dictionary<(string, string, CalendarTerms?, long?), ScheduleParse.Parsed?> _parsed = [];
+        private readonly Dictionary<(string, string, CalendarSpec?, long?), ScheduleParse.Parsed?> _parsed = [];
         private readonly Dictionary<ISchedule, long> _counts = [];
 
         public long NowMs => nowMs;
@@ -90,20 +90,20 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
 
         public ScheduleParse.Parsed? Parse(TaskRecord task, CalendarTable calendars)
         {
-            var terms = task.Definition.Terms;
-            var calendarTerms = task.Definition.Calendar;
-            var calendar = calendarTerms is null ? null : calendars.Find(calendarTerms.Value.Name);
-            var key = (terms.Format, terms.Timezone, calendarTerms, calendar?.Hash);
+            var spec = task.Definition.Spec;
+            var calendarSpec = task.Definition.Calendar;
+            var calendar = calendarSpec is null ? null : calendars.Find(calendarSpec.Value.Name);
+            var key = (spec.Format, spec.Timezone, calendarSpec, calendar?.Hash);
             if (_parsed.TryGetValue(key, out var known))
                 return known;
 
             // The times of @delay depend on when runs end, so they are unknown. An interval is backdated, so that it
             // also has the times before now.
-            var result = ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) switch
+            var result = ScheduleParser.Parse(spec.Format, spec.Timezone, nowMs) switch
             {
                 ScheduleParse.Parsed { Schedule: DelaySchedule } => null,
                 ScheduleParse.Parsed parsed when calendar is not null =>
-                    parsed with { Schedule = new CalendarPlanner(parsed, calendarTerms!.Value, calendar).Schedule },
+                    parsed with { Schedule = new CalendarPlanner(parsed, calendarSpec!.Value, calendar).Schedule },
                 ScheduleParse.Parsed { Schedule: IntervalSchedule every } parsed =>
                     parsed with { Schedule = every.Backdate() },
                 var other => other as ScheduleParse.Parsed,
@@ -118,4 +118,4 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
 /// The first task of a chain, whose schedule decides when a later step runs, and the watch (done_within) that this step
 /// inherits from it.
 /// </summary>
-internal sealed record ChainStart(TaskRecord Task, WatchTerms Watch);
+internal sealed record ChainStart(TaskRecord Task, WatchSpec Watch);

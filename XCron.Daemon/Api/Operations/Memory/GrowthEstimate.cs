@@ -16,8 +16,8 @@ namespace XCron.Daemon.Api.Operations.Memory;
 internal sealed class GrowthEstimate(ITaskLookup tasks)
 {
     // The watches after the changes so far: of the changed tasks by name, and of the followers that inherit them by id.
-    private readonly Dictionary<string, WatchTerms> _defined = [];
-    private readonly Dictionary<TaskId, WatchTerms> _inherited = [];
+    private readonly Dictionary<string, WatchSpec> _defined = [];
+    private readonly Dictionary<TaskId, WatchSpec> _inherited = [];
 
     /// <summary>Whether no change so far has made a task grow that is new or healthy.</summary>
     public bool IsRepair { get; private set; } = true;
@@ -53,7 +53,7 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     }
 
     /// <summary>Passes a watch down the chain, and returns the growth of the followers that inherit it.</summary>
-    private long PassOn(WatchTerms watch, TaskId[] followers)
+    private long PassOn(WatchSpec watch, TaskId[] followers)
     {
         var bytes = 0L;
         var pending = new Stack<TaskId>(followers);
@@ -74,11 +74,11 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     }
 
     /// <summary>The watch of an existing task after the changes so far. The default value means no watch.</summary>
-    private WatchTerms WatchOf(TaskRecord? task) =>
+    private WatchSpec WatchOf(TaskRecord? task) =>
         task is null ? default : _inherited.GetValueOrDefault(task.Id, task.Watch);
 
     /// <summary>The watch that a task gets with this definition: its own, or the watch of its predecessor.</summary>
-    private WatchTerms WatchFor(EncodedDefinition definition)
+    private WatchSpec WatchFor(EncodedDefinition definition)
     {
         if (definition.Type != TaskType.Periodic)
             return default;

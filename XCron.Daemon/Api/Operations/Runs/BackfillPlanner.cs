@@ -183,15 +183,15 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private ApiError? FindTimes(List<long> times)
     {
         var head = CalendarPlanner.AsReplanned(Head, state.Tasks.Calendars, _nowMs);
-        var terms = head.Definition.Terms;
+        var spec = head.Definition.Spec;
         if (new ScheduleCache().FindWithCalendar(head, state.Tasks.Calendars, _nowMs) is not { } schedule)
-            return new ApiError(ApiCode.Conflict, ActionRefusals.ZoneMissing(terms.Timezone));
+            return new ApiError(ApiCode.Conflict, ActionRefusals.ZoneMissing(spec.Timezone));
 
         // These due times have no jitter and ignore start_at, because a backfill reaches back before the start.
-        var due = new DueTimes(schedule, 0, 0, terms.EndAtMs, 0);
+        var due = new DueTimes(schedule, 0, 0, spec.EndAtMs, 0);
         var firstUnusedMs = FirstUnusedMs(head, due);
         var taskBeganMs =
-            _earlier.Append(task).Max(static one => Math.Max(one.CreateTimeMs, one.Definition.Terms.StartAtMs - 1));
+            _earlier.Append(task).Max(static one => Math.Max(one.CreateTimeMs, one.Definition.Spec.StartAtMs - 1));
 
         // The range is cut three times: at the present, before the first time that the schedule has yet to send, and,
         // without again, where the task began. For example, a task was created on Wednesday and is paused since
@@ -318,7 +318,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         List<(long TimeMs, Verdict Verdict)> verdicts = [];
         foreach (var step in _steps)
         {
-            var endMs = step.Task.Definition.Terms.EndAtMs;
+            var endMs = step.Task.Definition.Spec.EndAtMs;
             foreach (var timeMs in times)
             {
                 var time = TimeOf(step.Days, timeMs);
@@ -440,7 +440,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     }
 
     private static bool HasLimitThatBackfillIgnores(TaskRecord step, long firstMs) =>
-        step.Definition.Terms.DeadlineMs != 0 || step.Definition.Terms.StartAtMs > firstMs;
+        step.Definition.Spec.DeadlineMs != 0 || step.Definition.Spec.StartAtMs > firstMs;
 
     /// <summary>The latest backfill with again that has already repeated some of these times, or null.</summary>
     private Backfill? FindEarlierRepetition(List<long> times) => task.Backfill?.All.LastOrDefault(former =>

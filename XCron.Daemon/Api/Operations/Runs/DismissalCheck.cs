@@ -233,7 +233,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskRunsView view, Dismi
             return null;
 
         var isPaused = _task.Phase == TaskPhase.Paused;
-        var isSkippedByResume = isPaused && _task.Definition.Terms.Misfire == Misfire.Skip;
+        var isSkippedByResume = isPaused && _task.Definition.Spec.Misfire == Misfire.Skip;
         return isSkippedByResume ? null : RunWarnings.StillSent(isPaused);
     }
 }

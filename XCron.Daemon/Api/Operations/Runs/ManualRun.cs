@@ -241,9 +241,9 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
             return false;
         if (CalendarPlanner.Of(task, state.Tasks.Calendars) is { } calendar)
             return !calendar.IsDue(scheduledMs);
-        var terms = task.Definition.Terms;
-        return terms.Type == TaskType.OneShot
-            || (ScheduleParser.Parse(terms.Format, terms.Timezone, task.NextDueMs) is ScheduleParse.Parsed parsed
+        var spec = task.Definition.Spec;
+        return spec.Type == TaskType.OneShot
+            || (ScheduleParser.Parse(spec.Format, spec.Timezone, task.NextDueMs) is ScheduleParse.Parsed parsed
                 && parsed.Schedule.NextAfter(scheduledMs - 1) != scheduledMs);
     }
 }

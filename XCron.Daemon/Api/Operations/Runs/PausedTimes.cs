@@ -29,13 +29,13 @@ internal static class PausedTimes
             return task.QueuedDueMs != 0 && firstMs <= task.QueuedDueMs && task.QueuedDueMs <= lastMs ? new() : null;
 
         var skipped = new SkippedTimes { FirstMs = task.NextDueMs, LastMs = task.NextDueMs, Count = 1 };
-        var terms = task.Definition.Terms;
-        if (terms.Type == TaskType.OneShot)
+        var spec = task.Definition.Spec;
+        if (spec.Type == TaskType.OneShot)
             return firstMs <= task.NextDueMs ? new() { Skipped = skipped } : null;
 
         var calendar = CalendarPlanner.Of(task, state.Tasks.Calendars);
-        var schedule = calendar?.Schedule ?? new ScheduleCache().Find(terms, task.NextDueMs);
-        var due = DuePlanner.DueTimesOf(task, terms, schedule);
+        var schedule = calendar?.Schedule ?? new ScheduleCache().Find(spec, task.NextDueMs);
+        var due = DuePlanner.DueTimesOf(task, spec, schedule);
         skipped.LastMs = due.Latest(task.NextDueMs, lastMs);
         if (firstMs > task.NextDueMs)
             return skipped.LastMs == firstMs && !task.SkipsDue(firstMs) ? new() { IsLater = true } : null;

@@ -22,7 +22,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskRunsView view)
 
     /// <summary>Whether the due times follow from the clock alone. Those of an interval do not.</summary>
     public bool HasCron =>
-        FindSchedule() is not null && !ScheduleParser.CountsFromStart(FirstOfChain.Definition.Terms.Format);
+        FindSchedule() is not null && !ScheduleParser.CountsFromStart(FirstOfChain.Definition.Spec.Format);
 
     /// <summary>The tasks before this task in its chain that the caller may see, the nearest first.</summary>
     private IEnumerable<TaskRecord> Predecessors =>
@@ -151,11 +151,11 @@ internal sealed class ScheduledTimes(StateAccess state, TaskRunsView view)
     private DueTimes? FindSchedule()
     {
         var first = FirstOfChain;
-        var terms = first.Definition.Terms;
-        if (terms.Type != TaskType.Periodic || first.IsFollower || first.Definition.DelayMs != 0)
+        var spec = first.Definition.Spec;
+        if (spec.Type != TaskType.Periodic || first.IsFollower || first.Definition.DelayMs != 0)
             return null;
 
-        var hasLostPhase = first.NextDueMs == 0 && ScheduleParser.CountsFromStart(terms.Format);
+        var hasLostPhase = first.NextDueMs == 0 && ScheduleParser.CountsFromStart(spec.Format);
         return hasLostPhase ? null : new ScheduleCache().FindDueTimes(first, state.Tasks.Calendars);
     }
 }

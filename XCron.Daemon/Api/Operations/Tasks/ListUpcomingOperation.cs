@@ -270,8 +270,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             var lateMs = untilMs - task.NextDueMs;
             if (lateMs <= 0)
                 return task.NextDueMs;
-            var terms = task.Definition.Terms;
-            var isDropped = terms.Misfire == Misfire.Skip || (terms.DeadlineMs != 0 && lateMs > terms.DeadlineMs);
+            var spec = task.Definition.Spec;
+            var isDropped = spec.Misfire == Misfire.Skip || (spec.DeadlineMs != 0 && lateMs > spec.DeadlineMs);
             return isDropped ? 0 : untilMs;
         }
 

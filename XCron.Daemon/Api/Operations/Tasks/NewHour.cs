@@ -83,11 +83,11 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     private ApiError? Correct(UpdateTask update)
     {
         var after = UpdateTaskHandler.Preview(record, update, state.Version);
-        var oldTerms = record.Definition.Terms;
-        var newTerms = after.Definition.Terms;
-        if (newTerms.Timezone != oldTerms.Timezone)
+        var oldSpec = record.Definition.Spec;
+        var newSpec = after.Definition.Spec;
+        if (newSpec.Timezone != oldSpec.Timezone)
             return null;
-        if (ParseCron(oldTerms) is not { } oldParsed || ParseCron(newTerms) is not { } newParsed)
+        if (ParseCron(oldSpec) is not { } oldParsed || ParseCron(newSpec) is not { } newParsed)
             return null;
 
         // The new due time depends on which run was the last. KeepsDay makes a batch refuse the update if the task uses
@@ -106,13 +106,13 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         var hasCalendar = record.Plan is not null;
         if (!hasCalendar)
             return MoveToSameDay(update, after, zone);
-        if (newTerms.Format != oldTerms.Format && newTerms.StartAtMs == oldTerms.StartAtMs)
+        if (newSpec.Format != oldSpec.Format && newSpec.StartAtMs == oldSpec.StartAtMs)
             Replan(update, after, zone);
         return null;
     }
 
-    private ScheduleParse.Parsed? ParseCron(in ScheduleTerms terms) =>
-        ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs)
+    private ScheduleParse.Parsed? ParseCron(in ScheduleSpec spec) =>
+        ScheduleParser.Parse(spec.Format, spec.Timezone, nowMs)
             is ScheduleParse.Parsed { Schedule: CrontabSchedule } parsed ? parsed : null;
 
     /// <summary>Whether both cron expressions run on the same days, and once on each of them.</summary>
@@ -233,11 +233,11 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     {
         var day = zone.DateOf(record.NextDueMs);
         var newDay = zone.DateOf(update.NextDueMs);
-        var terms = after.Definition.Terms;
+        var spec = after.Definition.Spec;
 
         // The new hour has passed on that day, so the day keeps the old hour. But if the new start_at is after the old
         // due time, that time must not run.
-        if (newDay > day && terms.StartAtMs <= record.NextDueMs)
+        if (newDay > day && spec.StartAtMs <= record.NextDueMs)
         {
             update.NextDueMs = record.NextDueMs;
             update.NextDelayMs = record.NextDelayMs;
@@ -245,7 +245,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
 
         // Monday has run at 06:00, and the new hour 18:00 would give it a second run. So the task goes on with Tuesday.
         // But if the old start_at is still in the future, Monday has had no run, and may get this one.
-        if (newDay < day && record.Definition.Terms.StartAtMs <= nowMs)
+        if (newDay < day && record.Definition.Spec.StartAtMs <= nowMs)
         {
             (update.NextDueMs, update.NextDelayMs) =
                 new ScheduleCache().FindDueTimes(after, calendars)!.NextRunAfter(zone.StartOf(day) - 1);

@@ -42,7 +42,7 @@ internal static class PauseUntil
     private static Wording[] OfWaitingTimes(TaskRecord task, long untilMs, StateAccess state)
     {
         // A task without a ledger owes nothing, and a task with only_latest owes at most one time.
-        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false })
+        if (untilMs == 0 || task is not { Ledger.Spec.OnlyLatest: false })
             return [];
         if (WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
             return [];

@@ -147,9 +147,9 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         if (state.Tasks.Calendars.Find(name) is not { } stored)
             return StateErrors.MissingCalendar(name);
 
-        var terms = new CalendarTerms(name, (DayOff)dayOff, workingDays);
-        calendar = new CalendarPreview(parsed, terms, stored);
-        return TaskCalendar.Check(terms, parsed.Schedule);
+        var spec = new CalendarSpec(name, (DayOff)dayOff, workingDays);
+        calendar = new CalendarPreview(parsed, spec, stored);
+        return TaskCalendar.Check(spec, parsed.Schedule);
     }
 
     private static bool TryReadCount(string? text, out int count)

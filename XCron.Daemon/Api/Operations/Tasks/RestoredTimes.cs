@@ -55,7 +55,7 @@ internal sealed class RestoredTimes(StateAccess state)
     /// <summary>Whether each time of the pause is sent, or else is reported as not done.</summary>
     private static bool NeedsEveryTime(TaskRecord task)
     {
-        var misfire = task.Definition.Terms.Misfire;
+        var misfire = task.Definition.Spec.Misfire;
         return task.IsWatched || task.Definition.Type == TaskType.OneShot || misfire == Misfire.FireAll
             || (misfire != Misfire.Skip && UnresolvedRules.AreNotedBy(task, first: task));
     }

@@ -18,8 +18,8 @@ internal static class ScheduleWords
             return ScheduleParser.Parse(definition.Format, definition.Timezone, startMs) switch
             {
                 // The words do not depend on the days of the calendar.
-                ScheduleParse.Parsed parsed when record.Definition.Calendar is { } terms =>
-                    terms.RuleBy(CalendarTerms.EveryDay).Apply(parsed).Describe(language),
+                ScheduleParse.Parsed parsed when record.Definition.Calendar is { } spec =>
+                    spec.RuleBy(CalendarSpec.EveryDay).Apply(parsed).Describe(language),
                 ScheduleParse.Parsed { Schedule: IntervalSchedule interval } parsed when definition.StartAtMs != 0 =>
                     interval.DescribeFromStart(language, parsed.Zone, record.CreateTimeMs),
                 ScheduleParse.Parsed parsed => parsed.Schedule.Describe(language),

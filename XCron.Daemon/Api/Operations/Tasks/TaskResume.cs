@@ -71,7 +71,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
     {
         if (record.IsInOrder || resume.RunsNowMs == 0 || record.NextDueMs == 0)
             return [];
-        if (record.Definition.Terms is not { Misfire: Misfire.FireAll, Overlap: not Overlap.Skip })
+        if (record.Definition.Spec is not { Misfire: Misfire.FireAll, Overlap: not Overlap.Skip })
             return [];
         var rest = record with { NextDueMs = Math.Max(record.NextDueMs, resume.RunsNowMs) };
         return WaitingTimes.Of(rest, state.Tasks.Calendars, state.NowMs) is { Count: > 1 } all
@@ -95,9 +95,9 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
     private static TaskResume Plan(TaskRecord record, StateAccess state, ApiSettings settings, long nowMs)
     {
         var resume = NewCommand(record, state, nowMs);
-        var terms = record.Definition.Terms;
-        var isPeriodicWithoutDue = terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
-        var hasUsedAllRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;
+        var spec = record.Definition.Spec;
+        var isPeriodicWithoutDue = spec.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
+        var hasUsedAllRuns = spec.MaxRuns != 0 && record.CountedRuns >= spec.MaxRuns;
 
         // A periodic task can lack a next due time for three reasons. Its runs come from elsewhere (@delay, @after or
         // @manual), it has used max_runs, or, further below, it was imported so. In the first two cases, the command
@@ -121,25 +121,25 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
 
         var anchorMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
         var schedule =
-            terms.Type == TaskType.OneShot ? null : calendar?.Schedule ?? new ScheduleCache().Find(terms, anchorMs);
+            spec.Type == TaskType.OneShot ? null : calendar?.Schedule ?? new ScheduleCache().Find(spec, anchorMs);
         if (isPeriodicWithoutDue)
         {
             // A task may have been imported paused, with nothing left to do but an open run.
             resume.Plan = PlanRules.Outdate(record.Plan);
-            ReplaceDue(resume, DuePlanner.DueTimesOf(record, terms, schedule), nowMs, settings);
+            ReplaceDue(resume, DuePlanner.DueTimesOf(record, spec, schedule), nowMs, settings);
             return new(resume);
         }
 
         // The usual case: find the times that the pause has cost, and move the next due time behind them.
         var planner = new DuePlanner(settings.MisfireThreshold, settings.ExpireAtMs);
-        var (missed, runsNowMs) = FindMissed(record, terms, schedule, planner, nowMs);
+        var (missed, runsNowMs) = FindMissed(record, spec, schedule, planner, nowMs);
         if (record.QueuedDueMs != 0
-            && planner.PlanQueued(new(), record, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
+            && planner.PlanQueued(new(), record, spec, schedule, nowMs).Action == ClaimAction.StartQueued)
             runsNowMs = record.QueuedDueMs;
 
         if (missed is not null)
         {
-            var due = DuePlanner.DueTimesOf(record, terms, schedule);
+            var due = DuePlanner.DueTimesOf(record, spec, schedule);
             ReplaceDue(resume, due, missed.LastMs, settings);
             resume.Plan = calendar?.Use(record.Plan!, missed.LastMs);
             resume.Owed = DebtPlanner.NamePassed(record, due, missed.LastMs, missed.LastMs);
@@ -155,14 +155,14 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
     /// late. RunsMs is the scheduled time that starts at once, or 0.
     /// </summary>
     private static (SkippedTimes? Missed, long RunsMs) FindMissed(
-        TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, DuePlanner planner, long nowMs)
+        TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, DuePlanner planner, long nowMs)
     {
         if (record.NextDueMs == 0 || record.NextRunMs > nowMs)
             return default;
 
-        var claim = terms.Misfire == Misfire.Skip
-            ? planner.SkipOverlapped(new(), record, terms, schedule, nowMs)
-            : planner.PlanDue(new() { Action = ClaimAction.Start }, record, terms, schedule, nowMs);
+        var claim = spec.Misfire == Misfire.Skip
+            ? planner.SkipOverlapped(new(), record, spec, schedule, nowMs)
+            : planner.PlanDue(new() { Action = ClaimAction.Start }, record, spec, schedule, nowMs);
         var runsMs = claim switch
         {
             { Action: ClaimAction.Start } => claim.ScheduledMs,

@@ -54,10 +54,10 @@ internal static class BacklogWarnings
     {
         if (WaitingTimes.Of(task, calendars, state.NowMs) is not [_, ..] waiting)
             yield break;
-        var terms = task.Definition.Terms;
-        var effect = terms.Misfire switch
+        var spec = task.Definition.Spec;
+        var effect = spec.Misfire switch
         {
-            _ when terms.EndAtMs != 0 && terms.EndAtMs < state.NowMs => ChangeWarnings.SkipsAfterEnd,
+            _ when spec.EndAtMs != 0 && spec.EndAtMs < state.NowMs => ChangeWarnings.SkipsAfterEnd,
             Misfire.Skip => ChangeWarnings.SendsNone,
             Misfire.FireAll => ChangeWarnings.SendsAll,
             _ => ChangeWarnings.SendsLatest,

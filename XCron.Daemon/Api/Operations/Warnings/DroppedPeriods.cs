@@ -25,14 +25,14 @@ internal static class DroppedPeriods
 
     /// <summary>Empty if the task has day_off.</summary>
     public static Wording[] Of(EncodedDefinition task, long nextDueMs, CalendarTable calendars, long nowMs) =>
-        task.Calendar is { } terms && !task.HasChosenSkip && calendars.Find(terms.Name) is { } calendar
+        task.Calendar is { } spec && !task.HasChosenSkip && calendars.Find(spec.Name) is { } calendar
             ? Find(task, nextDueMs, calendar, before: null, nowMs)
             : [];
 
     /// <summary>For the preview of a schedule without day_off.</summary>
     public static Wording[] Of(
-        ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar, long fromMs) =>
-        terms.MovesRuns ? [] : Find(parsed, terms, calendar, before: null, fromMs, endMs: long.MaxValue);
+        ScheduleParse.Parsed parsed, CalendarSpec spec, StoredCalendar calendar, long fromMs) =>
+        spec.MovesRuns ? [] : Find(parsed, spec, calendar, before: null, fromMs, endMs: long.MaxValue);
 
     /// <summary>For a change of the task's calendar. Periods that were dropped before it are not named.</summary>
     public static Wording[] OfChange(TaskRecord task, StoredCalendar before, StoredCalendar after, long nowMs) =>
@@ -43,7 +43,7 @@ internal static class DroppedPeriods
     private static Wording[] Find(
         EncodedDefinition task, long nextDueMs, StoredCalendar calendar, StoredCalendar? before, long nowMs)
     {
-        if (task.Calendar is not { MovesRuns: false } terms)
+        if (task.Calendar is not { MovesRuns: false } spec)
             return [];
 
         // An interval counts from the next due time.
@@ -54,11 +54,11 @@ internal static class DroppedPeriods
 
         var fromMs = Math.Max(nowMs, fields.Number(TaskFields.StartAt) - 1);
         var endMs = fields.IsSet(TaskFields.EndAt) ? fields.Number(TaskFields.EndAt) : long.MaxValue;
-        return Find(parsed, terms, calendar, before, fromMs, endMs);
+        return Find(parsed, spec, calendar, before, fromMs, endMs);
     }
 
     private static Wording[] Find(
-        ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar, StoredCalendar? before,
+        ScheduleParse.Parsed parsed, CalendarSpec spec, StoredCalendar calendar, StoredCalendar? before,
         long fromMs, long endMs)
     {
         string[] dropped =
@@ -71,7 +71,7 @@ internal static class DroppedPeriods
         if (dropped.Length == 0)
             return [];
 
-        var canMove = TaskCalendar.Check(terms with { DayOff = DayOff.Next }, parsed.Schedule) is null;
+        var canMove = TaskCalendar.Check(spec with { DayOff = DayOff.Next }, parsed.Schedule) is null;
         var howToMove = before is null ? PlanWarnings.ChooseDayOff : PlanWarnings.MoveWithDayOff;
         var advice = canMove ? howToMove : PlanWarnings.CannotMove;
         var dates = string.Join(", ", dropped.Take(MaxNamed));

@@ -42,15 +42,15 @@ internal static class TaskWarnings
     /// <param name="task">As it will be.</param>
     public static Wording? OfEnd(TaskRecord task, long nowMs)
     {
-        var terms = task.Definition.Terms;
+        var spec = task.Definition.Spec;
         var lacksDueTime = task is { NextDueMs: 0, Definition: { After: null, IsManual: false } };
         var mayHaveUsedAllRuns = task.CountedRuns > 0;
-        var hasEnded = terms.EndAtMs <= nowMs || (lacksDueTime && !mayHaveUsedAllRuns);
-        if (terms.EndAtMs == 0 || !hasEnded)
+        var hasEnded = spec.EndAtMs <= nowMs || (lacksDueTime && !mayHaveUsedAllRuns);
+        if (spec.EndAtMs == 0 || !hasEnded)
             return null;
-        return ZoneCatalog.TryFind(terms.Timezone, out var zone)
-            ? ChangeWarnings.NoRunBeforeEnd(zone.ToLocal(terms.EndAtMs), terms.Timezone)
-            : ChangeWarnings.NoRunBeforeEnd(Zone.Utc.ToLocal(terms.EndAtMs), "UTC");
+        return ZoneCatalog.TryFind(spec.Timezone, out var zone)
+            ? ChangeWarnings.NoRunBeforeEnd(zone.ToLocal(spec.EndAtMs), spec.Timezone)
+            : ChangeWarnings.NoRunBeforeEnd(Zone.Utc.ToLocal(spec.EndAtMs), "UTC");
     }
 
     private static Wording? MisleadingFormat(EncodedDefinition definition)

@@ -30,7 +30,7 @@ internal static class WaitingTimes
             return times;
 
         var due = new ScheduleCache().FindDueTimes(task, calendars);
-        var maxRuns = task.Definition.Terms.MaxRuns;
+        var maxRuns = task.Definition.Spec.MaxRuns;
         var limit = maxRuns == 0 ? MaxListed : Math.Min(MaxListed, maxRuns - task.CountedRuns);
         var timeMs = task.NextDueMs;
         var dismissedMs = new RecordRunsView(task).DismissedUntilMs;

@@ -256,7 +256,7 @@ internal sealed class TaskValidator(
             task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
         else if (!parsed.Timezone.Equals(timezone, StringComparison.OrdinalIgnoreCase))
             return TwoZones(timezone, parsed.Timezone);
-        if (TaskCalendar.Check(in task, parsed.Schedule, out var terms) is { } wrong)
+        if (TaskCalendar.Check(in task, parsed.Schedule, out var spec) is { } wrong)
             return wrong;
 
         // A follower and a manual task have no due time of their own.
@@ -267,10 +267,10 @@ internal sealed class TaskValidator(
 
         // If this node does not have the calendar yet, there is no planner. The log then decides whether the calendar
         // exists, and the owner of the task moves the due times to working days.
-        var planner = terms is { } given && Calendars.Find(given.Name) is { } calendar
+        var planner = spec is { } given && Calendars.Find(given.Name) is { } calendar
             ? new CalendarPlanner(parsed, given, calendar)
             : null;
-        var hasCalendar = terms is not null;
+        var hasCalendar = spec is not null;
         var fromMs = parsed.Schedule is IntervalSchedule ? Math.Max(nowMs, startMs) : nowMs;
 
         // The exact jitter depends on the id of the task and is computed later.

@@ -176,8 +176,8 @@ internal sealed class ClaimBatcher(
         var id = record.Id.Value;
         try
         {
-            var terms = record.Definition.Terms;
-            var claim = WaitsForMemory(record, nowMs) ? null : FindClaim(record, terms, owners, nowMs, turn);
+            var spec = record.Definition.Spec;
+            var claim = WaitsForMemory(record, nowMs) ? null : FindClaim(record, spec, owners, nowMs, turn);
             if (claim is null || Lost.IsSlotInUse(record, claim))
             {
                 var dependsOnOthers = record.Runs.HasAttemptToTakeOver(self) || record.Runs.MayBeWoken
@@ -189,7 +189,7 @@ internal sealed class ClaimBatcher(
 
             Lost.WaitOutIfAtWork(record, claim, nowMs, tasks.Version);
             claim.Sending = AnnouncesSending(record, claim, command);
-            if (terms.IsAsync && ClaimRules.OpensAttempt(claim.Action))
+            if (spec.IsAsync && ClaimRules.OpensAttempt(claim.Action))
                 claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
             command.Claims.Add(claim);
             _claimed.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: false));
@@ -229,10 +229,10 @@ internal sealed class ClaimBatcher(
     }
 
     /// <summary>Returns the claim for a task that has its turn, or null if there is nothing to do now.</summary>
-    private ClaimRun? FindClaim(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs, DueTask turn)
+    private ClaimRun? FindClaim(TaskRecord record, in ScheduleSpec spec, Ownership owners, long nowMs, DueTask turn)
     {
-        var calendar = FindCalendar(record, terms);
-        var task = new PlannedTask(record, terms, calendar?.Schedule ?? FindSchedule(record, terms), owners);
+        var calendar = FindCalendar(record, spec);
+        var task = new PlannedTask(record, spec, calendar?.Schedule ?? FindSchedule(record, spec), owners);
 
         // If the calendar has changed, the task needs a new plan before anything else.
         var claim = calendar is not null && !calendar.HasPlanned(record)
@@ -261,25 +261,25 @@ internal sealed class ClaimBatcher(
                 return null;
         }
 
-        if (claim is not null && terms.Type == TaskType.Periodic)
+        if (claim is not null && spec.Type == TaskType.Periodic)
             claim.UnresolvedMs.Add(MissedPlanner.OfClaim(claim, record, task.Schedule, tasks, nowMs));
-        return DebtPlanner.Complete(claim, record, terms, task.Schedule, nowMs);
+        return DebtPlanner.Complete(claim, record, spec, task.Schedule, nowMs);
     }
 
     /// <summary>Returns null if the task has no calendar.</summary>
-    private CalendarPlanner? FindCalendar(TaskRecord record, in ScheduleTerms terms)
+    private CalendarPlanner? FindCalendar(TaskRecord record, in ScheduleSpec spec)
     {
         if (record.Plan is null)
             return null;
-        return _schedules.FindPlanner(record, terms, tasks.Calendars)
-            ?? throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
+        return _schedules.FindPlanner(record, spec, tasks.Calendars)
+            ?? throw new InvalidDataException($"No schedule can be made of '{spec.Format}' in '{spec.Timezone}'.");
     }
 
-    private ISchedule? FindSchedule(TaskRecord record, in ScheduleTerms terms)
+    private ISchedule? FindSchedule(TaskRecord record, in ScheduleSpec spec)
     {
         // Only an interval uses this time: it counts from the task's first due time that has not started.
         var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
-        return terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
+        return spec.Type == TaskType.Periodic ? _schedules.Find(spec, anchorMs) : null;
     }
 
     /// <summary>
@@ -321,7 +321,7 @@ internal sealed class ClaimBatcher(
     }
 
     private ClaimRun? PlanAsOf(in PlannedTask task, long atMs) =>
-        _planner.Plan(task.Record, task.Terms, task.Schedule, atMs, task.Owners, Outage.EndMs, tasks.Version);
+        _planner.Plan(task.Record, task.Spec, task.Schedule, atMs, task.Owners, Outage.EndMs, tasks.Version);
 
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed, int debts)
     {
@@ -385,7 +385,7 @@ internal sealed class ClaimBatcher(
 
     /// <summary>What all plans for one task in one turn have in common.</summary>
     private readonly record struct PlannedTask(
-        TaskRecord Record, ScheduleTerms Terms, ISchedule? Schedule, Ownership Owners);
+        TaskRecord Record, ScheduleSpec Spec, ISchedule? Schedule, Ownership Owners);
 }
 
 /// <summary>A task that returns from claiming, whatever the result was.</summary>

@@ -30,12 +30,12 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// </remarks>
     /// <returns>The claim, or null if there is nothing to do now.</returns>
     public ClaimRun? Plan(
-        TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
+        TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
     {
         var claim = record.Runs.IsEmpty
-            ? PlanIdle(record, terms, schedule, nowMs)
-            : PlanBusy(record, record.Runs, terms, schedule, nowMs, owners, outageEndMs, version);
+            ? PlanIdle(record, spec, schedule, nowMs)
+            : PlanBusy(record, record.Runs, spec, schedule, nowMs, owners, outageEndMs, version);
         if (claim is { Action: ClaimAction.Sweep })
             KeepIfFailed(claim, record, nowMs);
         return claim;
@@ -66,7 +66,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
     /// <summary>Plans for a task that has open runs. The first rule that finds a claim wins.</summary>
     private ClaimRun? PlanBusy(
-        TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
+        TaskRecord record, OpenRuns runs, in ScheduleSpec spec, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
     {
         var urgent = ExpireLongJob(record, nowMs, outageEndMs)
@@ -75,17 +75,17 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (urgent is not null)
             return urgent;
         if (record.Ordering.WaitsForEarlierTimes)
-            return PlanInOrder(record, terms, schedule, nowMs);
+            return PlanInOrder(record, spec, schedule, nowMs);
 
         var isPaused = record.Phase == TaskPhase.Paused;
-        if (!isPaused && SkipWaitingAfterEnd(record, terms, nowMs) is { } skip)
+        if (!isPaused && SkipWaitingAfterEnd(record, spec, nowMs) is { } skip)
             return skip;
-        if (!isPaused && runs.IdleBackfill is { } backfill && ScheduleGoesBefore(backfill, record, terms, nowMs))
-            return PlanIdle(record, terms, schedule, nowMs);
+        if (!isPaused && runs.IdleBackfill is { } backfill && ScheduleGoesBefore(backfill, record, spec, nowMs))
+            return PlanIdle(record, spec, schedule, nowMs);
 
         // A run that has not begun is a manual run or the run of a follower. It is not dropped for the next due time,
         // so it starts before that. The action Retry also starts such a first attempt.
-        var mayBeginRun = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.MaxCount : 1);
+        var mayBeginRun = runs.CountUnderWay() < (spec.Overlap == Overlap.Allow ? OpenRuns.MaxCount : 1);
         if (mayBeginRun && runs.FindNextToBegin(isPaused) is { } notBegun)
         {
             // A follower can get new runs all the time. Its retries would starve, unless a retry that was due before
@@ -96,7 +96,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return Claim(record, ClaimAction.Retry, (retry ?? notBegun).Sequence);
         }
 
-        if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
+        if (IsDue(record, nowMs) && PlanDue(record, runs, spec, schedule, nowMs) is { } claim)
             return claim;
         if (mayBeginRun && runs.FindDueRetry(nowMs, isPaused) is { } due)
             return Claim(record, ClaimAction.Retry, due.Sequence);
@@ -136,9 +136,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// Skips the run of a follower that still waits when its end_at has passed. A follower without runs finishes
     /// exactly at its end_at, so a waiting run gets no more time either.
     /// </summary>
-    private ClaimRun? SkipWaitingAfterEnd(TaskRecord record, in ScheduleTerms terms, long nowMs)
+    private ClaimRun? SkipWaitingAfterEnd(TaskRecord record, in ScheduleSpec spec, long nowMs)
     {
-        var hasEnded = terms.EndAtMs != 0 && terms.EndAtMs < nowMs;
+        var hasEnded = spec.EndAtMs != 0 && spec.EndAtMs < nowMs;
         if (!hasEnded || record.Runs.FindWaitingOfChain() is not { } late)
             return null;
         var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);
@@ -165,19 +165,19 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     }
 
     /// <summary>Plans for a task without open runs, or whose backfill lets the schedule go first.</summary>
-    private ClaimRun? PlanIdle(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    private ClaimRun? PlanIdle(TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
         var hasTimeToCome = record.NextDueMs != 0 || record.QueuedDueMs != 0;
         if (record.Ordering.WaitsForEarlierTimes && hasTimeToCome)
-            return PlanInOrder(record, terms, schedule, nowMs);
+            return PlanInOrder(record, spec, schedule, nowMs);
         if (record.Phase == TaskPhase.Paused)
             return null;
         if (record.QueuedDueMs != 0)
-            return _due.PlanQueued(Claim(record), record, terms, schedule, nowMs);
+            return _due.PlanQueued(Claim(record), record, spec, schedule, nowMs);
         if (record.NextDueMs != 0)
         {
             return IsDue(record, nowMs)
-                ? _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs)
+                ? _due.PlanDue(Claim(record, ClaimAction.Start), record, spec, schedule, nowMs)
                 : null;
         }
 
@@ -194,11 +194,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// Plans for a task with in_order. Tuesday starts only when Monday is settled, so until then the only claim is a
     /// retry of Monday.
     /// </summary>
-    private ClaimRun? PlanInOrder(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    private ClaimRun? PlanInOrder(TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
         // A dismissed time is skipped even in a pause, because other tasks may wait for it.
         if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
-            return _due.PlanDue(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+            return _due.PlanDue(Claim(record, ClaimAction.SkipDue), record, spec, schedule, nowMs);
 
         var (atMs, run) = Tasks?.Order.NextStart(record) ?? default;
         if (atMs == 0 || atMs > nowMs)
@@ -206,16 +206,16 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (run is not null)
             return Claim(record, ClaimAction.Retry, run.Sequence);
         if (record.QueuedDueMs != 0)
-            return _due.PlanQueued(Claim(record), record, terms, schedule, nowMs);
-        return _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+            return _due.PlanQueued(Claim(record), record, spec, schedule, nowMs);
+        return _due.PlanDue(Claim(record, ClaimAction.Start), record, spec, schedule, nowMs);
     }
 
     /// <summary>Handles the next due time while runs are open.</summary>
     private ClaimRun? PlanDue(
-        TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+        TaskRecord record, OpenRuns runs, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
         // No time is skipped because of a backfill. It stays due until the attempt has ended.
-        if (terms.Overlap != Overlap.Allow && runs.OfBackfill is { IsUnderWay: true })
+        if (spec.Overlap != Overlap.Allow && runs.OfBackfill is { IsUnderWay: true })
             return null;
 
         // After an outage, Monday's run starts on Wednesday. Tuesday was due before that start, so it was missed, and
@@ -224,37 +224,37 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         var wasMissed = record.NextRunMs <= FirstClaimedMs(runs);
 
         // A pause has held Monday's retry until Wednesday. Wednesday's run would end it, and so waits for one attempt.
-        var mayRunBeside = terms.Overlap == Overlap.Allow;
+        var mayRunBeside = spec.Overlap == Overlap.Allow;
         if (wasMissed && runs.Any(run => run.IsResumed && !(mayRunBeside && run.IsUnderWay)))
             return null;
         if (record.QueuedDueMs != 0)
         {
             // Only one time can be queued. The next one stays due, or is skipped because it overlaps.
-            return wasMissed || terms.Overlap == Overlap.Allow
+            return wasMissed || spec.Overlap == Overlap.Allow
                 ? null
-                : _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+                : _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, spec, schedule, nowMs);
         }
 
         if (underWay == 0)
         {
             // The open runs only wait. This start ends those that wait for a retry.
-            return _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+            return _due.PlanDue(Claim(record, ClaimAction.Start), record, spec, schedule, nowMs);
         }
 
-        switch (terms.Overlap)
+        switch (spec.Overlap)
         {
             case Overlap.Allow:
                 return underWay < OpenRuns.MaxCount
-                    ? _due.PlanDue(Claim(record, ClaimAction.StartBeside), record, terms, schedule, nowMs)
+                    ? _due.PlanDue(Claim(record, ClaimAction.StartBeside), record, spec, schedule, nowMs)
                     : null;
-            case Overlap.Skip or Overlap.Queue when wasMissed && terms.Misfire == Misfire.FireAll:
+            case Overlap.Skip or Overlap.Queue when wasMissed && spec.Misfire == Misfire.FireAll:
                 return null;
             case Overlap.Skip:
-                return _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+                return _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, spec, schedule, nowMs);
             case Overlap.Queue:
-                return _due.PlanDue(Claim(record, ClaimAction.Queue), record, terms, schedule, nowMs);
+                return _due.PlanDue(Claim(record, ClaimAction.Queue), record, spec, schedule, nowMs);
             default:
-                throw new InvalidDataException($"overlap is {(int)terms.Overlap}, which this version does not know.");
+                throw new InvalidDataException($"overlap is {(int)spec.Overlap}, which this version does not know.");
         }
     }
 
@@ -270,13 +270,13 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// Whether the schedule goes before the next attempt of a backfill. A due time usually does. But a schedule that is
     /// catching up always has a time waiting, so it takes turns with the backfill: the earlier one goes first.
     /// </summary>
-    private static bool ScheduleGoesBefore(OpenRun backfill, TaskRecord record, in ScheduleTerms terms, long nowMs)
+    private static bool ScheduleGoesBefore(OpenRun backfill, TaskRecord record, in ScheduleSpec spec, long nowMs)
     {
         if (record.QueuedDueMs != 0)
             return record.QueuedDueMs <= backfill.RetryAtMs;
         if (!IsDue(record, nowMs))
             return false;
-        return terms.Misfire != Misfire.FireAll || record.NextRunMs <= backfill.RetryAtMs;
+        return spec.Misfire != Misfire.FireAll || record.NextRunMs <= backfill.RetryAtMs;
     }
 
     private static bool IsDue(TaskRecord record, long nowMs) =>

@@ -151,22 +151,22 @@ internal sealed class DueRewind(
     private UpdateTask? MoveBack(TaskRecord record, long nowMs)
     {
         // The due times of @delay and @after do not follow from the clock alone.
-        var terms = record.Definition.Terms;
-        var schedule = _schedules.Find(terms, record.NextDueMs);
+        var spec = record.Definition.Spec;
+        var schedule = _schedules.Find(spec, record.NextDueMs);
         if (record.NextDueMs <= nowMs || schedule is not (CrontabSchedule or IntervalSchedule))
             return null;
 
         // A run that a calendar moves can come again with another id, so a task with such runs does not go back. Nor
         // does a task whose calendar or time zone this node lacks.
         var calendar = CalendarPlanner.Of(record, tasks.Calendars);
-        if (record.Definition.Calendar is { } calendarTerms && (calendarTerms.MovesRuns || calendar is null))
+        if (record.Definition.Calendar is { } calendarSpec && (calendarSpec.MovesRuns || calendar is null))
             return null;
 
         // An interval has no due times before its start, so start it a whole number of intervals earlier.
         var intervalMs = Math.Max(1, schedule.NextAfter(record.NextDueMs) - record.NextDueMs);
         var intervalsBack = ((record.NextDueMs - nowMs) / intervalMs) + 1;
         var startMs = record.NextDueMs - (intervalsBack * intervalMs);
-        var due = DuePlanner.DueTimesOf(record, terms, calendar?.Schedule ?? _schedules.Find(terms, startMs));
+        var due = DuePlanner.DueTimesOf(record, spec, calendar?.Schedule ?? _schedules.Find(spec, startMs));
         var (dueMs, delayMs) = DuePlanner.NextRunAfter(record, due, nowMs);
 
         // Compare with the next due time by the current calendar. If only a change of the calendar brings an earlier

@@ -88,7 +88,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
                 continue;
             }
 
-            if (_changed.Count == 0 || !_changed.TryGetValue(task.Definition.Terms.Timezone, out var change))
+            if (_changed.Count == 0 || !_changed.TryGetValue(task.Definition.Spec.Timezone, out var change))
                 continue;
             var dueSeconds = task.NextDueMs / 1000;
             if (change.Old.At(dueSeconds).Offset != change.Zone.Clock.At(dueSeconds).Offset)
@@ -128,7 +128,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         var written = TimeParser.Parse(definition.Utf8Format, nowMs: 0);
         if (written.Form != TimeForm.LocalDate)
             return null;
-        var meant = written.InZone(definition.Terms.Timezone);
+        var meant = written.InZone(definition.Spec.Timezone);
         var isMoved = meant.Form != TimeForm.None
             && meant.UnixMs != dueMs && (meant.UnixMs - dueMs) % OffsetStepMs == 0;
         return isMoved ? meant.UnixMs : null;
@@ -136,14 +136,14 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
 
     private (long DueMs, long DelayMs)? NewRunOf(TaskRecord record)
     {
-        var terms = record.Definition.Terms;
-        if (terms.Type == TaskType.OneShot)
+        var spec = record.Definition.Spec;
+        if (spec.Type == TaskType.OneShot)
             return MovedTimeOf(record.Definition, record.NextDueMs) is { } newMs ? (newMs, record.NextDelayMs) : null;
-        if (ScheduleParser.CountsFromStart(terms.Format))
+        if (ScheduleParser.CountsFromStart(spec.Format))
             return null;
-        if (!_changed.TryGetValue(terms.Timezone, out var change))
+        if (!_changed.TryGetValue(spec.Timezone, out var change))
             return null;
-        if (new ScheduleCache().Find(terms, record.NextDueMs) is not { } schedule)
+        if (new ScheduleCache().Find(spec, record.NextDueMs) is not { } schedule)
             return null;
         var fitsNewRules = schedule.NextAfter(record.NextDueMs - 1) == record.NextDueMs;
         if (fitsNewRules)
@@ -152,7 +152,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         // The old rules give the local time that was meant, such as 9:00. Find when the new rules reach that time.
         var planned = record.NextDueMs / 1000;
         var sameLocalTime = change.Zone.FirstReached(planned + change.Old.At(planned).Offset);
-        var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
+        var due = new DueTimes(schedule, record.Id.Value, spec.StartAtMs, spec.EndAtMs, spec.JitterMs);
         return due.NextRunAfter(sameLocalTime * 1000 - 1);
     }
 }

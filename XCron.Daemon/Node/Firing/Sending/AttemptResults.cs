@@ -58,10 +58,10 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     {
         var run = record.Run!;
         var latest = tasks.Find(record.Id) ?? record;
-        var terms = latest.Definition.Terms;
-        var schedule = terms.Type == TaskType.Periodic ? new ScheduleCache().Find(terms, run.ScheduledMs) : null;
+        var spec = latest.Definition.Spec;
+        var schedule = spec.Type == TaskType.Periodic ? new ScheduleCache().Find(spec, run.ScheduledMs) : null;
         var result = EndedNow(record, AttemptOutcome.Skipped);
-        (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);
+        (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, spec, schedule);
         return result;
     }
 

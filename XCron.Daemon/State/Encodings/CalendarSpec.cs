@@ -9,7 +9,7 @@ namespace XCron.Daemon.State.Encodings;
 /// On which working days of a month the task runs, or 0 for all working days. Position 1 is the first working day, and
 /// -1 the last. Each position is one bit, see <see cref="BitOf"/>.
 /// </param>
-internal readonly record struct CalendarTerms(string Name, DayOff DayOff, long WorkingDays)
+internal readonly record struct CalendarSpec(string Name, DayOff DayOff, long WorkingDays)
 {
     /// <summary>The stored day_off of a task whose request says "skip". It is 0 if the request leaves it out.</summary>
     public const int ChosenSkip = 3;
