@@ -224,7 +224,7 @@ internal sealed class VersionTests
         await using var cluster = await TestCluster.StartAsync(1, static _ => new SumMachine());
 
         Assert.That(
-            async () => await cluster.Nodes[0].Node.ProposeAsync(VersionMark.Encode(1)), Throws.ArgumentException);
+            async () => await cluster.Nodes[0].Node.ProposeAsync(VersionMarker.Encode(1)), Throws.ArgumentException);
     }
 
     [Test]

@@ -308,7 +308,7 @@ public sealed class ClusterNode : IAsyncDisposable
             _hasUnfinishedRestore = directory.HasUnfinishedRestore;
             _host = new MembershipHost(
                 identity, _memberOptions, start.Dialer, new Seat(directory.Disk, _memberOptions, _trace),
-                new AdmissionMark(directory.Disk, _trace), Time, new Random(_options.Raft.Seed), _trace);
+                new AdmissionMarker(directory.Disk, _trace), Time, new Random(_options.Raft.Seed), _trace);
             return _starting = BackgroundTasks.RunDetached(() => RunAsync(directory, start, cancellationToken));
         }
     }

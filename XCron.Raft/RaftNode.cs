@@ -344,9 +344,9 @@ public sealed class RaftNode : IAsyncDisposable
         return false;
     }
 
-    /// <summary>Proposes a <see cref="VersionMark"/> that is bound to a term.</summary>
+    /// <summary>Proposes a <see cref="VersionMarker"/> that is bound to a term.</summary>
     internal ValueTask<ProposeOutcome> ProposeVersionAsync(uint version, Term term) =>
-        Post(VersionMark.Encode(version), ProposalUrgency.Vital, term);
+        Post(VersionMarker.Encode(version), ProposalUrgency.Vital, term);
 
     /// <summary>Like <see cref="StartAsync"/>. For <c>ensuresEmptyState</c>, see <see cref="EmptyState"/>.</summary>
     internal static async Task<RaftNode> StartNodeAsync(
@@ -414,7 +414,7 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     private ValueTask<ProposeOutcome> Propose(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term) =>
-        VersionMark.Decode(command.Span) is not null
+        VersionMarker.Decode(command.Span) is not null
             ? throw new ArgumentException("These bytes are reserved for raising the version.", nameof(command))
             : Post(command, urgency, term);
 

@@ -205,7 +205,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
             $"{debt.ScheduledMs}+{debt.DeadlineMs - debt.ScheduledMs}:{debt.State}/{debt.Status}/{debt.Work}"))
         + "; rows " + string.Join(' ', Rows.Select(static row =>
             $"{row.Sequence}.{row.Attempt}@{row.ScheduledMs}+{row.Missed}..{row.MissedUntilMs}:"
-            + $"{row.Status}/{row.Work}/{row.Marks:D}"));
+            + $"{row.Status}/{row.Work}/{row.Flags:D}"));
 
     public override string ToString() => IsGone ? $"{Name} is gone" : $"{Name} incident {Incident} {Content()}";
 }

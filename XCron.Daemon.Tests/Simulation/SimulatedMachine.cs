@@ -20,7 +20,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <param name="random">The seed's.</param>
 internal sealed class SimulatedMachine(
     NodeId id, string address, Membership? told, MachineClock clock, SimulationWorld world, Random random)
-    : IAdmissionMark
+    : IAdmissionMarker
 {
     private NodePromises? _promises;
     private (Term Term, NodeId Vote) _owedVote;
@@ -35,7 +35,7 @@ internal sealed class SimulatedMachine(
     /// <summary>What its data directory notes: a committed configuration had this machine in it.</summary>
     public bool WasTakenIn { get; private set; }
 
-    bool IAdmissionMark.IsSet => WasTakenIn;
+    bool IAdmissionMarker.IsSet => WasTakenIn;
 
     public SimulatedTimeouts Timeouts => world.Timeouts;
 
@@ -76,7 +76,7 @@ internal sealed class SimulatedMachine(
         ? Math.Max(PausedUntilMs, process.NextDueMs)
         : _ward is null ? long.MaxValue : Math.Max(PausedUntilMs, _ward.NextDueMs);
 
-    bool IAdmissionMark.TrySet()
+    bool IAdmissionMarker.TrySet()
     {
         if (told is not null)
             world.Count("taken in");

@@ -120,7 +120,7 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
         // Only the times of a schedule become debts.
         if (time.Debt is not null)
             return false;
-        return time.Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true || !IsOfCron(time.ScheduledMs);
+        return time.Latest?.Flags.HasFlag(RunFlags.OffSchedule) == true || !IsOfCron(time.ScheduledMs);
     }
 
     /// <summary>Whether a cron expression can have given this time. Its times are whole seconds.</summary>

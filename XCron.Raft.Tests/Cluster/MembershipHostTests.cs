@@ -23,7 +23,7 @@ internal sealed class MembershipHostTests
     {
         var others = new Membership(Three.ClusterId, Three.Members[1..]);
         if (wasMember)
-            new AdmissionMark(_disk, Traces.None).TrySet();
+            new AdmissionMarker(_disk, Traces.None).TrySet();
         var host = NewHost(new(Make.Id(1), Options.Address, []) { Told = others });
 
         await LookOnceAsync(host, new(Make.Id(1), others));
@@ -127,7 +127,7 @@ internal sealed class MembershipHostTests
 
         await LookOnceAsync(host, new(Make.Id(1), Three) { IsCommitted = isCommitted });
 
-        Assert.That(_disk.Exists(AdmissionMark.Name), Is.EqualTo(isCommitted));
+        Assert.That(_disk.Exists(AdmissionMarker.Name), Is.EqualTo(isCommitted));
     }
 
     [Test]
@@ -157,7 +157,7 @@ internal sealed class MembershipHostTests
     }
 
     private MembershipHost NewHost(PeerIdentity identity) => new(
-        identity, Options, _dialer, NewSeat(), new AdmissionMark(_disk, Traces.None), _time, new Random(1),
+        identity, Options, _dialer, NewSeat(), new AdmissionMarker(_disk, Traces.None), _time, new Random(1),
         Traces.None);
 
     private Seat NewSeat() => new(_disk, Options, Traces.None);

@@ -31,7 +31,7 @@ internal sealed class MemberServiceTests
         var identity = new PeerIdentity(Server, _options.Address, PeerHosts);
         var host = new MembershipHost(
             identity, _options, new InMemoryDialer(), new Seat(new MemoryDisk(), _options, Traces.None),
-            new AdmissionMark(new MemoryDisk(), Traces.None),
+            new AdmissionMarker(new MemoryDisk(), Traces.None),
             TimeProvider.System, new Random(1), Traces.None);
 
         var builder = WebApplication.CreateSlimBuilder();

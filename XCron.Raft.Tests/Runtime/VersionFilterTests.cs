@@ -16,7 +16,7 @@ internal sealed class VersionFilterTests
         await VersionFilter.Around(restored).RestoreAsync(new MemoryStream(snapshot), default);
 
         Assert.That(restored.Content, Is.EqualTo(written.Content));
-        Assert.That(snapshot, Has.Length.EqualTo(version == 0 ? bytes : VersionMark.Bytes + bytes));
+        Assert.That(snapshot, Has.Length.EqualTo(version == 0 ? bytes : VersionMarker.Bytes + bytes));
     }
 
     [Test]
@@ -33,7 +33,7 @@ internal sealed class VersionFilterTests
     public void A_raise_splits_its_batch_and_never_lowers_the_version()
     {
         var state = new Blob(1);
-        byte[][] commands = [[1], VersionMark.Encode(2), VersionMark.Encode(1), [1]];
+        byte[][] commands = [[1], VersionMarker.Encode(2), VersionMarker.Encode(1), [1]];
         LogEntry[] batch = [.. commands.Select(static (one, i) => new LogEntry(new(i + 1), new(1), one))];
         var results = new ApplyResult[batch.Length];
 

@@ -45,9 +45,10 @@ internal sealed class SmallFileTests
     {
         var disk = new SimulatedDisk();
 
-        new AdmissionMark(disk, Traces.None).TrySet();
+        new AdmissionMarker(disk, Traces.None).TrySet();
 
         Assert.That(
-            disk.AfterPowerFailures().Select(static after => new AdmissionMark(after, Traces.None).IsSet), Is.All.True);
+            disk.AfterPowerFailures().Select(static after => new AdmissionMarker(after, Traces.None).IsSet),
+            Is.All.True);
     }
 }

@@ -12,7 +12,7 @@ namespace XCron.Raft.Cluster;
 internal sealed class LoneNode(
     ClusterRules rules,
     PeerIdentity identity,
-    IAdmissionMark mark,
+    IAdmissionMarker mark,
     ForeignCalls foreign,
     IMemberDialer dialer,
     MemberOptions options,
@@ -111,7 +111,7 @@ internal sealed class LoneNode(
         }
     }
 
-    /// <summary>If the mark cannot be written, the next process only has to ask again.</summary>
+    /// <summary>If the marker cannot be written, the next process only has to ask again.</summary>
     private void Stay()
     {
         mark.TrySet();

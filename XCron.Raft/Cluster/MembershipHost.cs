@@ -22,7 +22,7 @@ internal sealed class MembershipHost
 
     private readonly MemberOptions _options;
     private readonly IMemberDialer _dialer;
-    private readonly IAdmissionMark _mark;
+    private readonly IAdmissionMarker _mark;
     private readonly ForeignCalls _foreign;
     private readonly CallerSearch _callers;
     private readonly SeatProof _proof;
@@ -39,7 +39,7 @@ internal sealed class MembershipHost
     private volatile bool _isListening;
 
     public MembershipHost(
-        PeerIdentity identity, MemberOptions options, IMemberDialer dialer, Seat seat, IAdmissionMark mark,
+        PeerIdentity identity, MemberOptions options, IMemberDialer dialer, Seat seat, IAdmissionMarker mark,
         TimeProvider time, Random random, ClusterTrace trace)
     {
         (Identity, _options, _dialer, Seat, _mark) = (identity, options, dialer, seat, mark);

@@ -1,7 +1,7 @@
 namespace XCron.Raft.Runtime;
 
 /// <summary>
-/// Stands between the node and the application's state machine, which never sees a <see cref="VersionMark"/>. At a
+/// Stands between the node and the application's state machine, which never sees a <see cref="VersionMarker"/>. At a
 /// version that the program does not know, it stops the node before the state gets any data of that version. Every
 /// state machine has one, because a program from before its first version can come back.
 /// </summary>
@@ -31,8 +31,8 @@ internal class VersionFilter : IStateMachine
         var first = 0;
         for (var i = 0; i < batch.Length; i++)
         {
-            if (batch[i].Payload.Length != VersionMark.Bytes
-                || VersionMark.Decode(batch[i].Payload.Span) is not { } version)
+            if (batch[i].Payload.Length != VersionMarker.Bytes
+                || VersionMarker.Decode(batch[i].Payload.Span) is not { } version)
                 continue;
 
             if (i > first)
@@ -49,9 +49,9 @@ internal class VersionFilter : IStateMachine
 
     public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
-        var head = new byte[VersionMark.Bytes];
+        var head = new byte[VersionMarker.Bytes];
         var headBytes = snapshot.ReadAtLeast(head, head.Length, throwOnEndOfStream: false);
-        var version = VersionMark.Decode(head.AsSpan(0, headBytes));
+        var version = VersionMarker.Decode(head.AsSpan(0, headBytes));
         RequireKnown(version ?? 0);
         var content = new ResumedStream(version is null ? head.AsMemory(0, headBytes) : default, snapshot);
         await _state.RestoreAsync(content, cancellationToken).ConfigureAwait(false);
@@ -99,7 +99,7 @@ internal class VersionFilter : IStateMachine
     {
         public ValueTask WriteAsync(Stream destination, CancellationToken cancellationToken)
         {
-            destination.Write(VersionMark.Encode(version));
+            destination.Write(VersionMarker.Encode(version));
             return view.WriteAsync(destination, cancellationToken);
         }
 

@@ -11,7 +11,7 @@ namespace XCron.Raft.Storage;
 /// How the end is found: frames are read as long as each is valid, has the next sequence and contains the checksum of
 /// the previous one. The first invalid frame ends the log, but only if nothing shows that it was durable. That is: it
 /// is after the bytes that were synced before the segment got its name, no later frame of this segment says that it was
-/// durable, there is no other frame with its sequence, the segment has no mark that the log continues elsewhere, and
+/// durable, there is no other frame with its sequence, the segment has no marker that the log continues elsewhere, and
 /// the watermark does not include it. The checksums are seeded with that of the segment, so old content of a reused
 /// file does not matter.
 /// </remarks>

@@ -8,7 +8,7 @@ namespace XCron.Raft.Storage;
 internal sealed class SegmentWriter(
     IDisk disk, LogIdentity identity, long segmentBytes, LogSegments segments, SpareSegments spares)
 {
-    // Space at the end of a segment for the mark that the log continues in another one.
+    // Space at the end of a segment for the marker that the log continues in another one.
     private const int ContinuedBytes = FrameHeader.Bytes + FrameHeader.TrailerBytes;
     private const int OversizeStep = 4096;
 
@@ -138,7 +138,7 @@ internal sealed class SegmentWriter(
     }
 
     /// <summary>
-    /// Without a sync, because this mark only helps to notice later that the newest segment is missing.
+    /// Without a sync, because this marker only helps to notice later that the newest segment is missing.
     /// </summary>
     private void MarkContinued(LogSegment full, long nextSequence)
     {
@@ -159,7 +159,7 @@ internal sealed class SegmentWriter(
         }
         catch (DiskFullException)
         {
-            // This can happen on copy-on-write file systems. The mark is only an additional check, and the log is
+            // This can happen on copy-on-write file systems. The marker is only an additional check, and the log is
             // complete without it.
         }
     }

@@ -181,7 +181,7 @@ internal sealed class TaskAlert
     /// </summary>
     private static bool IsLeftIncomplete(TimeView time) =>
         time.Debt is { State: DebtState.Outstanding } or { Status: not null }
-        || (time.Status == TimeStatus.Failed && time.Latest?.Marks.HasFlag(RunMarks.Extra) == true);
+        || (time.Status == TimeStatus.Failed && time.Latest?.Flags.HasFlag(RunFlags.Extra) == true);
 
     /// <summary>What the incident itself says, for a run that has been settled or forgotten since.</summary>
     private TaskTime AsStored() => new()

@@ -17,7 +17,7 @@ internal readonly record struct UnsentRun(OpenRun? Run, long SinceMs, TimeLimit 
         long? since = run switch
         {
             null => task.NextDueMs == 0 ? null : Math.Max(task.NextRunMs, task.CreateTimeMs),
-            _ when run.Marks.HasFlag(RunMarks.Dismissed) => null,
+            _ when run.Flags.HasFlag(RunFlags.Dismissed) => null,
 
             // If the request of a long job got no response, a worker may have the run, but nothing shows that.
             { IsFailing: true, IsConfirmedByWorker: false } => FailingSinceMs(run),

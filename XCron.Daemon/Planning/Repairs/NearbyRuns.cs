@@ -169,14 +169,14 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskRunsView view, long nowM
         return nextMs != 0 && nextMs < beforeMs;
     }
 
-    private bool IsByHand(long timeMs) => view.At(timeMs).Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true;
+    private bool IsByHand(long timeMs) => view.At(timeMs).Latest?.Flags.HasFlag(RunFlags.OffSchedule) == true;
 
     /// <summary>
     /// Only a task that stores its settled times marks a run as off the schedule. For other tasks, the time shows it:
     /// cron times are whole seconds, and the time of a run by hand has milliseconds.
     /// </summary>
     private bool IsSuccessByHand(FinishedRun run) => run is { Status: RunStatus.Ok, HasOwnBody: false }
-        && (run.Marks.HasFlag(RunMarks.OffSchedule) || (HasCron && !BusinessDays.IsOfCron(run.ScheduledMs)));
+        && (run.Flags.HasFlag(RunFlags.OffSchedule) || (HasCron && !BusinessDays.IsOfCron(run.ScheduledMs)));
 
     /// <summary>
     /// The times less than a day away, if the zone has changed since. The current zone does not say whether they were

@@ -257,7 +257,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
     private Objection? FindPassedDeadline(TimeView time)
     {
         var open = time.Latest?.Open;
-        var isOfBackfill = time.Latest?.Marks.HasFlag(RunMarks.Backfill) == true;
+        var isOfBackfill = time.Latest?.Flags.HasFlag(RunFlags.Backfill) == true;
         var isLaterAttempt = open is not null && Task.Definition.RetryForMs == 0;
         if (Task.Definition.DeadlineMs == 0 || Task.Ordering.SendsEveryTime || isOfBackfill || isLaterAttempt)
             return null;

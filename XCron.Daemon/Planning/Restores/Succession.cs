@@ -163,20 +163,20 @@ internal sealed class Succession
     }
 
     /// <summary>The marks that a run of the replaced task has in the history of the restored task.</summary>
-    private static RunMarks MarksOf(TaskRecord restored, TimeView time, FinishedRun run)
+    private static RunFlags FlagsOf(TaskRecord restored, TimeView time, FinishedRun run)
     {
-        var marks = run.Marks & (RunMarks.OwnBody | RunMarks.OffSchedule);
+        var flags = run.Flags & (RunFlags.OwnBody | RunFlags.OffSchedule);
         if (run.Status == RunStatus.Ok)
-            return marks;
+            return flags;
 
-        marks |= run.Marks & RunMarks.HadFailed;
+        flags |= run.Flags & RunFlags.HadFailed;
         if (time.IsSettled)
-            marks |= RunMarks.Dismissed;
+            flags |= RunFlags.Dismissed;
 
         // Extra says that the run pays no debt. Without it, a time that the ledger does not list counts as not owed.
         if (restored.Ledger is { } ledger && !ledger.Owes(run.ScheduledMs))
-            marks |= RunMarks.Extra;
-        return marks;
+            flags |= RunFlags.Extra;
+        return flags;
     }
 
     /// <summary>
@@ -276,7 +276,7 @@ internal sealed class Succession
             var runs = restored.Runs.FindAt(timeMs) is { IsWithWorker: false } open
                 ? restored.Runs.Without(open.Sequence)
                 : restored.Runs;
-            restored = MarkRules.Dismiss(restored with { Ledger = ledger, Runs = runs }, timeMs, timeMs);
+            restored = RunFlagRules.Dismiss(restored with { Ledger = ledger, Runs = runs }, timeMs, timeMs);
         }
 
         return restored;
@@ -458,9 +458,9 @@ internal sealed class Succession
                 && (!restored.TakesOwnBodies || restored.OwnBodies?.Find(run.ScheduledMs) is null);
             var result = run.Ended;
             if (result is null && isBodyLost)
-                result = run.Open!.EndedAs(RunStatus.Cancelled, _nowMs) with { Marks = run.Marks };
+                result = run.Open!.EndedAs(RunStatus.Cancelled, _nowMs) with { Flags = run.Flags };
             restored = result is { } ended
-                ? restored.WithEnded(ended with { Secrets = ByteString.Empty, Marks = MarksOf(restored, time, ended) })
+                ? restored.WithEnded(ended with { Secrets = ByteString.Empty, Flags = FlagsOf(restored, time, ended) })
                 : restored.WithRun(run.Open!);
         }
 

@@ -167,7 +167,7 @@ internal static class DismissHandler
             if (untilMs > ledger.DismissedUntilMs)
                 after = after with { Ledger = ledger with { DismissedUntilMs = untilMs } };
 
-            // With only_latest, the dismissal of one time can free several times. All of them get the mark.
+            // With only_latest, the dismissal of one time can free several times. All of them get the flag.
             if (hasFreedTimes && command.UntilMs == 0)
             {
                 firstMs = Math.Min(firstMs, former.FreeUntilMs + 1);

@@ -49,7 +49,7 @@ internal static class RestoredFailures
             if (run.Status == RunStatus.Ok && listedForSuccessor is not null)
                 tables.WithdrawEndedRun(successor.Id, listedForSuccessor);
             else if (run.IsDismissed)
-                log.Mark(successor.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
+                log.Mark(successor.Id, run.ScheduledMs, run.ScheduledMs, RunFlags.Dismissed);
         }
     }
 
@@ -148,7 +148,7 @@ internal static class RestoredFailures
             AfterRun = failed?.AfterRun ?? "",
             Status = RunStatus.Ok,
             EndMs = tables.Failures.RepairedMs(task.Id, timeMs),
-            Marks = hasOwnBody ? RunMarks.OwnBody : RunMarks.None,
+            Flags = hasOwnBody ? RunFlags.OwnBody : RunFlags.None,
         };
         var isOpenFailure = task.ScheduledFailure?.ScheduledMs == timeMs;
         task = task with
@@ -184,7 +184,7 @@ internal static class RestoredFailures
 
         // All runs of a one-time task do the same work, so all of them are dismissed.
         var dismissesAll = task.Definition.Type == TaskType.OneShot && tables.Version.Has(Rule.DismissalsEndFailures);
-        task = dismissesAll ? MarkRules.Dismiss(task, 0, long.MaxValue) : MarkRules.Dismiss(task, timeMs, timeMs);
+        task = dismissesAll ? RunFlagRules.Dismiss(task, 0, long.MaxValue) : RunFlagRules.Dismiss(task, timeMs, timeMs);
         return Carry(tables, task);
     }
 

@@ -191,7 +191,7 @@ internal static class RestoredTask
     private static bool IsFailureOfOwnBody(FinishedRunMessage run, long scheduledMs) =>
         run.Status == (int)RunStatus.Failed && run.ScheduledMs == scheduledMs && HasOwnBody(run.Marks);
 
-    private static bool HasOwnBody(int marks) => ((RunMarks)marks).HasFlag(RunMarks.OwnBody);
+    private static bool HasOwnBody(int flags) => ((RunFlags)flags).HasFlag(RunFlags.OwnBody);
 
     private static int MaxOpenRuns(OpenRunMessage[] runs, ClusterVersion version)
     {
@@ -204,7 +204,7 @@ internal static class RestoredTask
     private static Wording? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)
     {
         var most = MaxOpenRuns(runs, version);
-        var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
+        var ofBackfill = runs.Count(static run => ((RunFlags)run.Marks).HasFlag(RunFlags.Backfill));
 
         // Before StepsDoneByHand, a backfill went on beside the open run of a step that was done by hand. So an older
         // backup can have several runs of a backfill. Only a cluster with that rule accepts them.

@@ -49,18 +49,18 @@ internal static class RunTaskHandler
         var sequence = command.Again.Length > 0 || !body.IsEmpty
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
             : RunSequences.OfRunByHand(record, scheduledMs, nowMs, tables.Version);
-        var marks = body.IsEmpty ? MarksOfKind(view, command, scheduledMs, tables.Version) : RunMarks.OwnBody;
-        marks |= InheritedMarks(view, command, scheduledMs, sequence, tables.Version);
+        var flags = body.IsEmpty ? FlagsOfKind(view, command, scheduledMs, tables.Version) : RunFlags.OwnBody;
+        flags |= InheritedFlags(view, command, scheduledMs, sequence, tables.Version);
 
         // A person who runs a one-time task again takes its dismissal back.
         if (view.IsOneTime && tables.Version.Has(Rule.DismissalsFailNothing))
-            marks &= ~RunMarks.Dismissed;
+            flags &= ~RunFlags.Dismissed;
 
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, tables.Version) with
         {
             IsByHand = true,
             AfterRun = afterRun,
-            Marks = marks,
+            Flags = flags,
         };
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
@@ -94,60 +94,60 @@ internal static class RunTaskHandler
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 
     /// <summary>Marks a run that repeats a one-time task's success, or whose time the schedule does not have.</summary>
-    private static RunMarks MarksOfKind(TaskRunsView view, RunTask command, long timeMs, ClusterVersion version)
+    private static RunFlags FlagsOfKind(TaskRunsView view, RunTask command, long timeMs, ClusterVersion version)
     {
         if (!version.Has(Rule.SettledTimes))
-            return RunMarks.None;
+            return RunFlags.None;
 
         // All runs of a one-time task do the same work.
         if (view.IsOneTime)
-            return view.At(timeMs).Status == TimeStatus.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None;
+            return view.At(timeMs).Status == TimeStatus.Succeeded ? RunFlags.RepeatsSuccess : RunFlags.None;
 
         // A repetition is off the schedule if the run before it was.
         if (command.Again.Length > 0)
-            return LatestMarksOf(view.At(timeMs)) & RunMarks.OffSchedule;
+            return LatestMarksOf(view.At(timeMs)) & RunFlags.OffSchedule;
 
         // Extra means that the proposer has not found the time in the schedule. A ScheduledMs of 0 asks for a run now.
-        // Only a task that stores its settled times needs the mark.
+        // Only a task that stores its settled times needs the flag.
         var isOffSchedule = command.Extra || command.ScheduledMs == 0;
-        return isOffSchedule && SettledRules.AreKeptBy(view.Task) ? RunMarks.OffSchedule : RunMarks.None;
+        return isOffSchedule && SettledRules.AreKeptBy(view.Task) ? RunFlags.OffSchedule : RunFlags.None;
     }
 
     /// <summary>
-    /// The marks that a new run gets from what has happened to its time before.
+    /// The flags that a new run gets from what has happened to its time before.
     /// <para>
     /// Example: Monday was dismissed, so a new run for Monday is dismissed too. Tuesday has failed, so a new run with
     /// the id of that failure is marked as having failed until it succeeds.
     /// </para>
     /// </summary>
-    private static RunMarks InheritedMarks(
+    private static RunFlags InheritedFlags(
         TaskRunsView view, RunTask command, long timeMs, long sequence, ClusterVersion version)
     {
         var isRunForNow = command is { ScheduledMs: 0, Again: "" };
         if (isRunForNow || !version.Has(Rule.StoredDismissals))
-            return RunMarks.None;
+            return RunFlags.None;
 
         // For a one-time task, At returns the time of its latest run, which can be another one.
         var time = view.At(timeMs);
         if (time.ScheduledMs != timeMs)
-            return RunMarks.None;
+            return RunFlags.None;
         var hasPast = time.Result is not null || time.Debt is not null || time.Unresolved is not null
             || view.Task.Settled?.IsDismissed(timeMs) == true;
         if (!hasPast)
-            return RunMarks.None;
+            return RunFlags.None;
         if (time.Status == TimeStatus.Dismissed)
-            return RunMarks.Dismissed;
+            return RunFlags.Dismissed;
 
         // The first run of a time has that time as its number.
         var isRepetition = sequence != timeMs;
         if (!isRepetition)
-            return time is { HasFailed: true, IsUnsettled: true } ? RunMarks.HadFailed : RunMarks.None;
+            return time is { HasFailed: true, IsUnsettled: true } ? RunFlags.HadFailed : RunFlags.None;
         if (!version.Has(Rule.MarkedRepetitions))
-            return RunMarks.None;
+            return RunFlags.None;
         return time.Status == TimeStatus.Succeeded
-            ? RunMarks.RepeatsSuccess
-            : LatestMarksOf(time) & RunMarks.RepeatsSuccess;
+            ? RunFlags.RepeatsSuccess
+            : LatestMarksOf(time) & RunFlags.RepeatsSuccess;
     }
 
-    private static RunMarks LatestMarksOf(TimeView time) => time.Latest?.Marks ?? RunMarks.None;
+    private static RunFlags LatestMarksOf(TimeView time) => time.Latest?.Flags ?? RunFlags.None;
 }

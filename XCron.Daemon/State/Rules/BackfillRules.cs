@@ -42,7 +42,7 @@ internal static class BackfillRules
         var delayMs = Math.Max(0, nowMs - timeMs);
         var startMs = Math.Max(1, nowMs); // 0 would mean that the run has no time to start.
         var run = OpenRun.New(sequence, timeMs, delayMs, startMs, version);
-        run = WorkRules.Begin(step, run) with { IsByHand = true, Marks = RunMarks.Backfill };
+        run = WorkRules.Begin(step, run) with { IsByHand = true, Flags = RunFlags.Backfill };
         return DueRules.Open(task, run, OwnerSession.None, nowMs) with
         {
             Revision = task.Revision + 1,

@@ -43,6 +43,6 @@ internal static class DismissedDueRules
         return (after, after.MissedCount - task.MissedCount);
 
         TaskRecord Miss(TaskRecord record, SkippedTimes times) =>
-            RunEnding.Miss(record, times, SkipReason.Dismissed, command.NowMs, RunEnding.NoNode, RunMarks.Dismissed);
+            RunEnding.Miss(record, times, SkipReason.Dismissed, command.NowMs, RunEnding.NoNode, RunFlags.Dismissed);
     }
 }

@@ -109,7 +109,7 @@ internal static class FollowerRules
         var nowMs = Math.Max(ended.EndMs, ended.ScheduledMs);
         var run = NewRun(view, kind, ended, nowMs, version);
         if (version.Has(Rule.SettledTimes))
-            run = run with { Marks = MarksOf(view, kind, ended, hasHadTime) };
+            run = run with { Flags = FlagsOf(view, kind, ended, hasHadTime) };
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
         if (kind == RunKind.RepetitionOfBackfill)
             opened = DebtRules.OweAgain(opened, ended.ScheduledMs, nowMs);
@@ -157,7 +157,7 @@ internal static class FollowerRules
     /// Whether the predecessor has repeated a time for a backfill, and the follower has yet to do so.
     /// </summary>
     private static bool ContinuesBackfill(TaskRunsView follower, FinishedRun ended) =>
-        ended.Marks.HasFlag(RunMarks.RepeatsSteps)
+        ended.Flags.HasFlag(RunFlags.RepeatsSteps)
         && BackfillRules.MustRepeat(follower, ended.Sequence, ended.ScheduledMs)
         && follower.FindRun(ended.Sequence) is null
         && follower.Task.Runs.FindAt(ended.ScheduledMs) is null;
@@ -179,16 +179,16 @@ internal static class FollowerRules
         return WorkRules.Begin(follower, run) with { AfterRun = afterRun };
     }
 
-    private static RunMarks MarksOf(TaskRunsView follower, RunKind kind, FinishedRun ended, bool hasHadTime)
+    private static RunFlags FlagsOf(TaskRunsView follower, RunKind kind, FinishedRun ended, bool hasHadTime)
     {
-        var marks = ended.Marks & RunMarks.OffSchedule;
+        var flags = ended.Flags & RunFlags.OffSchedule;
         if (kind == RunKind.RepetitionOfBackfill)
-            marks |= RunMarks.RepeatsSteps;
+            flags |= RunFlags.RepeatsSteps;
 
         var isRepetition = hasHadTime || kind == RunKind.Repetition;
         if (isRepetition && follower.At(ended.ScheduledMs).Status == TimeStatus.Succeeded)
-            marks |= RunMarks.RepeatsSuccess;
-        return marks;
+            flags |= RunFlags.RepeatsSuccess;
+        return flags;
     }
 
     /// <summary>Whether the follower can take another run. The run of a backfill does not count.</summary>

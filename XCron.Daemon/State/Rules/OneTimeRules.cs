@@ -52,7 +52,7 @@ internal static class OneTimeRules
             return null;
         if (task is not { Phase: TaskPhase.Scheduled, NextDueMs: 0, QueuedDueMs: 0, History: null, Links: null })
             return null;
-        if (task is not { Runs.Count: 1, Run: { Job: null, AfterRun: "", IsUrlChanged: false, Marks: 0 } open })
+        if (task is not { Runs.Count: 1, Run: { Job: null, AfterRun: "", IsUrlChanged: false, Flags: 0 } open })
             return null;
 
         var isCurrentAttempt = open.Sequence == attempt.RunSequence && open.IsAttempt(attempt.Attempt, session);

@@ -40,7 +40,7 @@ internal static class OrderRules
             return run with
             {
                 IsHeld = run.IsHeld || becomesHeld,
-                Marks = hasJustFailed ? run.Marks | RunMarks.HadFailed : run.Marks,
+                Flags = hasJustFailed ? run.Flags | RunFlags.HadFailed : run.Flags,
             };
         }
     }
@@ -193,7 +193,7 @@ internal static class OrderRules
         return IsSettledAndSent(task.QueuedDueMs)
             || IsSettledAndSent(task.NextDueMs)
             || ledger.Debts.Any(debt => debt.State == DebtState.Dismissed && !task.Skips(debt.ScheduledMs))
-            || task.Runs.Any(static run => run.Marks.HasFlag(RunMarks.Dismissed));
+            || task.Runs.Any(static run => run.Flags.HasFlag(RunFlags.Dismissed));
 
         bool IsSettledAndSent(long timeMs) => timeMs != 0 && timeMs <= ledger.SettledUntilMs && !task.Skips(timeMs);
     }

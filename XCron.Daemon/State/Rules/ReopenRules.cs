@@ -45,7 +45,7 @@ internal static class ReopenRules
             AfterRun = ended.AfterRun,
             LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
             Work = ended.Work,
-            Marks = MarksOf(record, ended, version),
+            Flags = FlagsOf(record, ended, version),
             DecidingAttempt = ended.DecidingAttempt,
 
             // Workers can still report success with the earlier tokens. The next claim adds a new token.
@@ -53,18 +53,18 @@ internal static class ReopenRules
         };
     }
 
-    private static RunMarks MarksOf(TaskRecord record, FinishedRun ended, ClusterVersion version)
+    private static RunFlags FlagsOf(TaskRecord record, FinishedRun ended, ClusterVersion version)
     {
-        var marks = StaysFailed(ended, version) ? ended.Marks | RunMarks.HadFailed : ended.Marks;
+        var flags = StaysFailed(ended, version) ? ended.Flags | RunFlags.HadFailed : ended.Flags;
         if (HasStoppedBackfill(record, ended))
-            return marks | RunMarks.Backfill;
+            return flags | RunFlags.Backfill;
 
         // No backfill waits for the run, so its success starts the followers like any other success.
-        marks &= ~RunMarks.Backfill;
+        flags &= ~RunFlags.Backfill;
 
         // If a backfill opened the run to repeat its time, the followers must still repeat that time after the success.
         var mustFollowersRepeat = BackfillRules.IsRepetition(ended) && version.Has(Rule.OwedRepetitions);
-        return mustFollowersRepeat ? marks | RunMarks.RepeatsSteps : marks;
+        return mustFollowersRepeat ? flags | RunFlags.RepeatsSteps : flags;
     }
 
     /// <summary>
@@ -113,6 +113,6 @@ internal static class ReopenRules
         {
             Secrets = ByteString.Empty,
             IsUrlChanged = false,
-            Marks = RunMarks.None,
+            Flags = RunFlags.None,
         };
 }

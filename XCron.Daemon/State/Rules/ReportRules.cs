@@ -112,7 +112,7 @@ internal static class ReportRules
             Answer = "",
             Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
             EndMs = report.NowMs,
-            Marks = ended.Marks & StoredMarks.KeptBySuccess,
+            Flags = ended.Flags & StoredFlags.KeptBySuccess,
             Worker = report.HasWorker ? ReportToken.Mask(report.Worker, ended.Secrets.Span) : knownWorker,
             Log = ReportToken.Mask(report.Log, ended.Secrets.Span),
         };

@@ -30,7 +30,7 @@ internal static class RetryWindow
         // the person's call is in RetryAtMs while the attempt waits. The claim clears that field, and sets ClaimedMs,
         // which is no earlier than the call. Before BoundedRetries, such an attempt never had a limit.
         var askedMs = Math.Max(run.RetryAtMs, run.ClaimedMs);
-        var isAskedLate = askedMs > lastMs && !run.Marks.HasFlag(RunMarks.Dismissed);
+        var isAskedLate = askedMs > lastMs && !run.Flags.HasFlag(RunFlags.Dismissed);
         return isAskedLate || !version.Has(Rule.BoundedRetries) ? long.MaxValue : lastMs;
     }
 
@@ -41,7 +41,7 @@ internal static class RetryWindow
     /// </summary>
     public static long LastStartMs(TaskRecord task, OpenRun run, long sinceMs)
     {
-        if (run.Marks.HasFlag(RunMarks.Dismissed))
+        if (run.Flags.HasFlag(RunFlags.Dismissed))
             return 0;
 
         var windowEndMs = sinceMs == 0 ? long.MaxValue : EndOfRetryForMs(task, sinceMs);
@@ -100,7 +100,7 @@ internal static class RetryWindow
             return task;
 
         var run = task.Runs.Find(command.RunSequence)!;
-        run = run with { Marks = run.Marks & ~RunMarks.Dismissed };
+        run = run with { Flags = run.Flags & ~RunFlags.Dismissed };
         if (command.InBulk && task.RetriesForTime)
         {
             // After a retry of many runs at once, retry.for counts from now. The next attempt is an ordinary retry.
@@ -187,7 +187,7 @@ internal static class RetryWindow
             var isMeant = task.Definition.Type == TaskType.OneShot
                 || (command.ScheduledMs <= run.ScheduledMs && run.ScheduledMs <= lastMs);
             var isWaiting = run is { HasAttemptToCome: true, MayBeAtWork: false };
-            if (isMeant && isWaiting && run.Marks.HasFlag(RunMarks.Dismissed))
+            if (isMeant && isWaiting && run.Flags.HasFlag(RunFlags.Dismissed))
                 task = RunEnding.End(task, EndOf(run), command.ExpireAtMs);
         }
 
@@ -217,7 +217,7 @@ internal static class RetryWindow
     /// </summary>
     private static long LastRetryMs(TaskRecord task, OpenRun run)
     {
-        if (run.Marks.HasFlag(RunMarks.Dismissed))
+        if (run.Flags.HasFlag(RunFlags.Dismissed))
             return 0;
         var keepsToDeadline = run.IsResumed || (task.Definition.RetryForMs != 0 && run.RetrySinceMs != 0);
         return keepsToDeadline ? PeriodicDeadlineOf(task, run) : long.MaxValue;

@@ -57,7 +57,7 @@ internal static class RunEnding
         {
             Sequence = run.Sequence,
             Attempt = run.Attempt,
-            Marks = run.Marks & (RunMarks.Dismissed | RunMarks.OwnBody),
+            Flags = run.Flags & (RunFlags.Dismissed | RunFlags.OwnBody),
         };
 
         // An earlier attempt may have been sent after all: if an update sets max_attempts to 1, the next claim marks
@@ -145,7 +145,7 @@ internal static class RunEnding
         var leavesItToFallback = hasFallback && RetryTime.IsLastBeforeFallback(record, run, hasLostContact);
         if (HasNextCome(record, run, version) || leavesItToFallback)
             return false;
-        if (version.Has(Rule.RetriesObeyPeople) && run.Marks.HasFlag(RunMarks.Dismissed))
+        if (version.Has(Rule.RetriesObeyPeople) && run.Flags.HasFlag(RunFlags.Dismissed))
             return false;
         return version.Has(Rule.OvertakenRuns) || !HasLaterRunEnded(record, run);
     }
@@ -220,7 +220,7 @@ internal static class RunEnding
 
     /// <summary>Adds one entry for due times that were missed together, and counts them.</summary>
     public static TaskRecord Miss(
-        TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node, RunMarks marks = default)
+        TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node, RunFlags flags = default)
     {
         var skipped = RowOfSkip(times.FirstMs, reason, count: 1, nowMs, node);
         skipped = skipped with
@@ -228,7 +228,7 @@ internal static class RunEnding
             Error = skipped.Error + (times.Count > 1 ? FormattableString.Invariant($"; {times.Count} due times") : ""),
             Missed = times.Count,
             MissedUntilMs = times.Count > 1 ? times.LastMs : 0,
-            Marks = marks,
+            Flags = flags,
         };
         return record.WithEnded(skipped) with { MissedCount = record.MissedCount + times.Count };
     }
@@ -282,26 +282,26 @@ internal static class RunEnding
             result = result with { Secrets = open.Job?.Secrets ?? result.Secrets, AfterRun = open.AfterRun };
         if (open.IsUrlChanged)
             result = result with { IsUrlChanged = true };
-        return open.Marks == RunMarks.None ? result : WithMarksOf(open, result);
+        return open.Flags == RunFlags.None ? result : WithFlagsOf(open, result);
     }
 
-    private static FinishedRun WithMarksOf(OpenRun open, FinishedRun result)
+    private static FinishedRun WithFlagsOf(OpenRun open, FinishedRun result)
     {
         if (result.Status == RunStatus.Ok)
         {
-            var keptMarks = open.Marks & StoredMarks.KeptBySuccess;
-            return keptMarks == RunMarks.None ? result : result with { Marks = keptMarks };
+            var keptFlags = open.Flags & StoredFlags.KeptBySuccess;
+            return keptFlags == RunFlags.None ? result : result with { Flags = keptFlags };
         }
 
-        var isCancelledRetry = result.Status == RunStatus.Cancelled && open.Marks.HasFlag(RunMarks.HadFailed);
+        var isCancelledRetry = result.Status == RunStatus.Cancelled && open.Flags.HasFlag(RunFlags.HadFailed);
         if (!isCancelledRetry)
-            return result with { Marks = open.Marks & ~RunMarks.HadFailed };
+            return result with { Flags = open.Flags & ~RunFlags.HadFailed };
 
         // Cancelling the retry of a failed run does not undo the failure, so the run keeps its error.
         var failure = open.LastAttempt ?? result;
         return result with
         {
-            Marks = open.Marks,
+            Flags = open.Flags,
             Error = failure.Error,
             HttpStatus = failure.HttpStatus,
             Answer = failure.Answer,

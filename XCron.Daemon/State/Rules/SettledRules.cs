@@ -97,7 +97,7 @@ internal static class SettledRules
         {
             var isNew = before.Runs.Find(run.Sequence) is null;
             var repeatsSuccess = isNew && !run.HasOwnBody && settled.IsDone(run.ScheduledMs);
-            return repeatsSuccess ? run with { Marks = run.Marks | RunMarks.RepeatsSuccess } : run;
+            return repeatsSuccess ? run with { Flags = run.Flags | RunFlags.RepeatsSuccess } : run;
         }
     }
 
@@ -151,11 +151,11 @@ internal static class SettledRules
         if (run.Status == RunStatus.Ok)
         {
             // A success off the schedule is stored apart from the done times. But a time with a debt comes from a
-            // schedule, whatever the mark of its run says.
-            var isOffSchedule = run.Marks.HasFlag(RunMarks.OffSchedule) && ledger?.Find(timeMs) is null;
+            // schedule, whatever the flag of its run says.
+            var isOffSchedule = run.Flags.HasFlag(RunFlags.OffSchedule) && ledger?.Find(timeMs) is null;
             times.Succeed(timeMs, isOffSchedule);
         }
-        else if ((run.Marks & (RunMarks.RepeatsSuccess | RunMarks.Backfill)) != 0)
+        else if ((run.Flags & (RunFlags.RepeatsSuccess | RunFlags.Backfill)) != 0)
         {
             // A person wanted the work done again, and that has not succeeded. So an earlier success no longer counts.
             times.Undo(timeMs, timeMs);

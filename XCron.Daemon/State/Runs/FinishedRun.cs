@@ -107,16 +107,16 @@ internal sealed record FinishedRun
     /// <summary>Whether the task has got another URL since.</summary>
     public bool IsUrlChanged { get; init; }
 
-    public RunMarks Marks { get; init; }
+    public RunFlags Flags { get; init; }
 
-    public bool IsDismissed => Marks.HasFlag(RunMarks.Dismissed);
+    public bool IsDismissed => Flags.HasFlag(RunFlags.Dismissed);
 
-    public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
+    public bool HasOwnBody => Flags.HasFlag(RunFlags.OwnBody);
 
-    public bool IsOfBackfill => Marks.HasFlag(RunMarks.Backfill);
+    public bool IsOfBackfill => Flags.HasFlag(RunFlags.Backfill);
 
     /// <summary>Whether the run has failed. A failed run whose retry was cancelled still counts as failed.</summary>
-    public bool IsFailure => Status == RunStatus.Failed || Marks.HasFlag(RunMarks.HadFailed);
+    public bool IsFailure => Status == RunStatus.Failed || Flags.HasFlag(RunFlags.HadFailed);
 
     /// <summary>Whether the scheduled times of this row overlap a range, which includes both ends.</summary>
     public bool Touches(long firstMs, long lastMs) => ScheduledMs <= lastMs && firstMs <= LastScheduledMs;

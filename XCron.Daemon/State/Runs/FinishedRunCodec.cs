@@ -61,7 +61,7 @@ internal static class FinishedRunCodec
             Missed = fields.Number(FinishedRunMessage.MissedFieldNumber),
             MissedUntilMs = fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber),
             IsUrlChanged = fields.Flag(FinishedRunMessage.UrlChangedFieldNumber),
-            Marks = StoredMarks.Read(fields.Number(FinishedRunMessage.MarksFieldNumber)),
+            Flags = StoredFlags.Read(fields.Number(FinishedRunMessage.MarksFieldNumber)),
             Address = fields.Text(FinishedRunMessage.AddressFieldNumber),
             Worker = fields.Text(FinishedRunMessage.WorkerFieldNumber),
             Log = fields.Text(FinishedRunMessage.LogFieldNumber),
@@ -97,7 +97,7 @@ internal static class FinishedRunCodec
         fields.Number(FinishedRunMessage.MissedFieldNumber, run.Missed);
         fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber, run.MissedUntilMs);
         fields.Flag(FinishedRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
-        fields.Number(FinishedRunMessage.MarksFieldNumber, (int)run.Marks);
+        fields.Number(FinishedRunMessage.MarksFieldNumber, (int)run.Flags);
         fields.Text(FinishedRunMessage.AddressFieldNumber, run.Address);
         fields.Text(FinishedRunMessage.WorkerFieldNumber, run.Worker);
         fields.Text(FinishedRunMessage.LogFieldNumber, run.Log);

@@ -118,7 +118,7 @@ internal sealed record OpenRun
     /// </summary>
     public bool IsHeld { get; init; }
 
-    public RunMarks Marks { get; init; }
+    public RunFlags Flags { get; init; }
 
     /// <summary>When its first failed attempt began, or 0.</summary>
     public long FailingSinceMs { get; init; }
@@ -171,11 +171,11 @@ internal sealed record OpenRun
     /// be sent again.
     /// </summary>
     public bool IsHeldAfterDismissal =>
-        IsHeld && HasAttemptToCome && !MayBeAtWork && Marks.HasFlag(RunMarks.Dismissed);
+        IsHeld && HasAttemptToCome && !MayBeAtWork && Flags.HasFlag(RunFlags.Dismissed);
 
-    public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
+    public bool HasOwnBody => Flags.HasFlag(RunFlags.OwnBody);
 
-    public bool IsOfBackfill => Marks.HasFlag(RunMarks.Backfill);
+    public bool IsOfBackfill => Flags.HasFlag(RunFlags.Backfill);
 
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;

@@ -71,7 +71,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         {
             foreach (var run in All)
             {
-                if (run.Marks.HasFlag(RunMarks.HadFailed))
+                if (run.Flags.HasFlag(RunFlags.HadFailed))
                     return true;
             }
 

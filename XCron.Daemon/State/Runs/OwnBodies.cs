@@ -61,7 +61,7 @@ internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
             return WithFailure(run.ScheduledMs, failure: null);
 
         // A failed run whose retry was cancelled is stored as a plain failure.
-        var failure = run with { Status = RunStatus.Failed, Marks = run.Marks & ~RunMarks.HadFailed, Message = "" };
+        var failure = run with { Status = RunStatus.Failed, Flags = run.Flags & ~RunFlags.HadFailed, Message = "" };
         return MapFailures(static other => other with { Log = "", Answer = "" }).WithFailure(run.ScheduledMs, failure);
     }
 

@@ -191,7 +191,7 @@ internal static class RecordCodec
         fields.Flag(OpenRunMessage.ReopenedFieldNumber, run.IsReopened);
         fields.Flag(OpenRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.Flag(OpenRunMessage.HeldFieldNumber, run.IsHeld);
-        fields.Number(OpenRunMessage.MarksFieldNumber, (int)run.Marks);
+        fields.Number(OpenRunMessage.MarksFieldNumber, (int)run.Flags);
         fields.Number(OpenRunMessage.FailingSinceMsFieldNumber, run.FailingSinceMs);
         fields.Number(OpenRunMessage.RetrySinceMsFieldNumber, run.RetrySinceMs);
         fields.Number(OpenRunMessage.UnreportedFieldNumber, run.UnknownAttempts);
@@ -253,7 +253,7 @@ internal static class RecordCodec
             IsReopened = isReopened,
             IsUrlChanged = fields.Flag(OpenRunMessage.UrlChangedFieldNumber),
             IsHeld = fields.Flag(OpenRunMessage.HeldFieldNumber),
-            Marks = StoredMarks.Read(fields.Number(OpenRunMessage.MarksFieldNumber)),
+            Flags = StoredFlags.Read(fields.Number(OpenRunMessage.MarksFieldNumber)),
             FailingSinceMs = fields.Number(OpenRunMessage.FailingSinceMsFieldNumber),
             RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
             UnknownAttempts = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),

@@ -145,7 +145,7 @@ internal sealed class Chains(StateTables tables)
         // This is passed on like the late success of a failed run. With HadFailed, the followers of every end get no
         // second run. A watched task pays its debt here. With the deadline "now", its followers get their whole
         // done_within from now on.
-        var repeatsSuccess = time.Latest?.Marks.HasFlag(RunMarks.RepeatsSuccess) == true;
+        var repeatsSuccess = time.Latest?.Flags.HasFlag(RunFlags.RepeatsSuccess) == true;
         RunEnded(new(task.Id, done, HadFailed: true, repeatsSuccess, DeadlineMs: task.IsWatched ? nowMs : 0));
         PassOn();
     }
@@ -217,7 +217,7 @@ internal sealed class Chains(StateTables tables)
     private static bool HasForgotten(TaskRecord follower, FinishedRun run)
     {
         var isOrdinarySuccess =
-            run.Status == RunStatus.Ok && (run.Marks & (RunMarks.RepeatsSteps | RunMarks.OffSchedule)) == 0;
+            run.Status == RunStatus.Ok && (run.Flags & (RunFlags.RepeatsSteps | RunFlags.OffSchedule)) == 0;
         if (!isOrdinarySuccess || follower is not { Ledger: { } ledger, Settled: { } settled })
             return false;
 

@@ -52,7 +52,7 @@ internal sealed class FailureLog : IFailedRuns
     }
 
     public static bool IsValid(FailedRun? failed) => failed?.Run is { } run
-        && (run.Status == (int)RunStatus.Failed || ((RunMarks)run.Marks).HasFlag(RunMarks.HadFailed));
+        && (run.Status == (int)RunStatus.Failed || ((RunFlags)run.Marks).HasFlag(RunFlags.HadFailed));
 
     public FailedRun[] Read()
     {
@@ -211,7 +211,7 @@ internal sealed class FailureLog : IFailedRuns
     }
 
     /// <summary>Marks the runs of a task from one scheduled time up to and including another.</summary>
-    public void Mark(TaskId task, long firstMs, long lastMs, RunMarks marks)
+    public void Mark(TaskId task, long firstMs, long lastMs, RunFlags flags)
     {
         lock (_lock)
         {
@@ -219,7 +219,7 @@ internal sealed class FailureLog : IFailedRuns
             {
                 // Readers and snapshots may still have the old message, so a copy is changed.
                 var marked = entry.Value.Clone();
-                marked.Run.Marks |= (int)marks;
+                marked.Run.Marks |= (int)flags;
                 entry.Value = marked;
             }
         }
@@ -234,7 +234,7 @@ internal sealed class FailureLog : IFailedRuns
     }
 
     /// <summary>
-    /// Whether the log has this run. Marks are not compared, because the run may have got marks since.
+    /// Whether the log has this run. Flags are not compared, because the run may have got flags since.
     /// </summary>
     private bool Has(FailedRun failed) => _runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence)
         .Any(known => failed.Run.Equals(new FinishedRunMessage(known.Value.Run) { Marks = failed.Run.Marks }));

@@ -26,7 +26,7 @@ internal static class FormerRules
 
     /// <summary>
     /// The version 0.4 dismissed a failed Monday only by removing its debt from the ledger. When the task is no longer
-    /// watched, the ledger goes away. So Monday's run gets the mark "dismissed" at that moment.
+    /// watched, the ledger goes away. So Monday's run gets the flag "dismissed" at that moment.
     /// </summary>
     public static TaskRecord KeepDismissalsOf04(TaskRecord before, TaskRecord after, FailureLog failures)
     {
@@ -42,8 +42,8 @@ internal static class FormerRules
             view.Times.Where(timeMs => view.At(timeMs) is { Status: TimeStatus.NotOwed, Latest: not null });
         foreach (var timeMs in settled.ToList())
         {
-            failures.Mark(after.Id, timeMs, timeMs, RunMarks.Dismissed);
-            after = MarkRules.Dismiss(after, timeMs, timeMs);
+            failures.Mark(after.Id, timeMs, timeMs, RunFlags.Dismissed);
+            after = RunFlagRules.Dismiss(after, timeMs, timeMs);
         }
 
         return after;

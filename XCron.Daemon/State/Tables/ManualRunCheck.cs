@@ -87,7 +87,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <summary>The run that has failed and gets another attempt with the task's body, or null.</summary>
     public static OpenRun? FindRetrying(TaskRecord task) => task.Runs.FirstOrDefault(static run =>
         run is ({ IsFailing: true } or { IsRetrying: true }) and { HasOwnBody: false, IsConfirmedByWorker: false }
-        && !run.Marks.HasFlag(RunMarks.Dismissed));
+        && !run.Flags.HasFlag(RunFlags.Dismissed));
 
     /// <summary>
     /// Finds the run that an earlier call with the same plan has started. That run has the planned time, or the next

@@ -33,15 +33,15 @@ internal readonly record struct RecordChange(
         if (after.KeptUntilMs != 0 && !IsKeptOnlyForItsFailure(after))
             after = after with { KeptUntilMs = 0 };
 
-        // 2. The marks of runs and skipped times. This reads dismissals that pass 6 removes.
+        // 2. The flags of runs and skipped times. This reads dismissals that pass 6 removes.
         if (version.Has(Rule.StoredDismissals))
-            after = MarkRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures), version);
-        if (MarkRules.BeginsLedger(before, after, version))
+            after = RunFlagRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures), version);
+        if (RunFlagRules.BeginsLedger(before, after, version))
         {
             // The task has just become watched. Its earlier failures have no debts, and a time without a debt looks
-            // settled. So all of them get the mark Extra, which says that the ledger knows nothing about them.
-            failures.Mark(after.Id, 0, long.MaxValue, RunMarks.Extra);
-            after = MarkRules.MarkExtra(after);
+            // settled. So all of them get the flag Extra, which says that the ledger knows nothing about them.
+            failures.Mark(after.Id, 0, long.MaxValue, RunFlags.Extra);
+            after = RunFlagRules.MarkExtra(after);
         }
 
         // 3. With in_order, a run that fails stays open, so pass 1 has missed its failure. This records that failure,
@@ -55,7 +55,7 @@ internal readonly record struct RecordChange(
         // 4. Whether a due time had to wait for a backfill. This depends on no other pass.
         after = BackfillRules.Carry(before, after);
 
-        // 5. The settled times. This reads the marks of pass 2, and the dismissals that pass 6 removes.
+        // 5. The settled times. This reads the flags of pass 2, and the dismissals that pass 6 removes.
         if (after.Settled is not null)
             after = SettledRules.Carry(before, after);
 

@@ -219,9 +219,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>Marks the runs of these times in the log of failures, and in the record that it returns.</summary>
     public TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
     {
-        Failures.Mark(task.Id, firstMs, lastMs, RunMarks.Dismissed);
+        Failures.Mark(task.Id, firstMs, lastMs, RunFlags.Dismissed);
         task = SettledRules.Dismiss(new TaskRunsView(WithSettled(task, task), Failures), firstMs, lastMs);
-        return MarkRules.Dismiss(task, firstMs, lastMs);
+        return RunFlagRules.Dismiss(task, firstMs, lastMs);
     }
 
     public TaskRunsView ViewOf(TaskRecord task) => new(task, Failures, Version);
@@ -353,10 +353,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
             if (!after.Followers.IsEmpty && ConcernsFollowers(after, run))
             {
-                // A run loses the mark RepeatsSuccess when it succeeds, so the marks are read from its earlier state.
-                var marks = before.Runs.Find(run.Sequence)?.Marks ?? corrected?.Marks ?? RunMarks.None;
+                // A run loses the flag RepeatsSuccess when it succeeds, so the flags are read from its earlier state.
+                var flags = before.Runs.Find(run.Sequence)?.Flags ?? corrected?.Flags ?? RunFlags.None;
                 var deadlineMs = DebtRules.DeadlineOf(owed, run, after.NextDueMs);
-                Chains.RunEnded(new(after.Id, run, hadFailed, marks.HasFlag(RunMarks.RepeatsSuccess), deadlineMs));
+                Chains.RunEnded(new(after.Id, run, hadFailed, flags.HasFlag(RunFlags.RepeatsSuccess), deadlineMs));
             }
 
             if (run.Status == RunStatus.Skipped && SkipsDismissedTimes(after))
@@ -459,7 +459,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         foreach (var run in deleted.Runs)
         {
-            var isRetryByHand = run.IsByHand && run.Marks.HasFlag(RunMarks.HadFailed);
+            var isRetryByHand = run.IsByHand && run.Flags.HasFlag(RunFlags.HadFailed);
             if (!isRetryByHand || Failures.IsRepaired(deleted.Id, run.ScheduledMs, run.LastAttempt?.EndMs ?? 0))
                 continue;
             var failure = RunEnding.Abandon(deleted, run, Changes.TimeMs);

@@ -55,7 +55,7 @@ internal class RecordRunsView(TaskRecord task)
             // watched. A run with any mark is left out, such as a dismissed one or the run of a backfill.
             foreach (var run in task.Runs)
             {
-                if (run is { IsByHand: false, Marks: RunMarks.None })
+                if (run is { IsByHand: false, Flags: RunFlags.None })
                     Consider(run.ScheduledMs);
             }
 

@@ -169,7 +169,7 @@ internal sealed class TaskRunsView(
     /// <summary>
     /// Whether the latest run has succeeded, or another run has made up for it. For example, Monday succeeds, a person
     /// repeats Monday, and the repetition fails. The person wanted the work done again, so the old success does not
-    /// count. The marks of the run show that it is such a repetition. Comparing timestamps would not be enough: after a
+    /// count. The flags of the run show that it is such a repetition. Comparing timestamps would not be enough: after a
     /// clock was set back, an old success would look new.
     /// </summary>
     private bool HasSucceeded(RunView? latest, List<RunView> runs)
@@ -181,7 +181,7 @@ internal sealed class TaskRunsView(
         // a failed run is "unrepeated" while it is certain that no later run for its time has succeeded or failed.
         var isRepaired = latest.IsOnlyInFailureLog
             && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence);
-        var repeatsSuccess = (last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) != 0;
+        var repeatsSuccess = (last.Flags & (RunFlags.Backfill | RunFlags.RepeatsSuccess | RunFlags.RepeatsSteps)) != 0;
         var beganMs = last.StartMs != 0 ? last.StartMs : last.EndMs;
         var otherHasSucceededSince = !IsOrderedByEnd && !repeatsSuccess
             && runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success && success.EndMs > beganMs);
@@ -264,7 +264,7 @@ internal sealed class TaskRunsView(
     private bool IsDismissed(TimeView time)
     {
         if (time.Latest is { } latest)
-            return latest.Marks.HasFlag(RunMarks.Dismissed);
+            return latest.Flags.HasFlag(RunFlags.Dismissed);
         if (time.Unresolved is { IsDismissed: true })
             return true;
         if (Task.Ledger?.Dismisses(time.ScheduledMs) == true || Task.Settled?.IsDismissed(time.ScheduledMs) == true)
@@ -296,8 +296,8 @@ internal sealed class TaskRunsView(
         if (ledger.Spec.OnlyLatest)
             return time.ScheduledMs > ledger.SettledUntilMs;
 
-        // A run with the mark Extra pays no debt, so the lack of a debt does not show that its time is settled.
-        return ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Marks.HasFlag(RunMarks.Extra) == true;
+        // A run with the flag Extra pays no debt, so the lack of a debt does not show that its time is settled.
+        return ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Flags.HasFlag(RunFlags.Extra) == true;
     }
 
     private bool IsKeptFailure(FinishedRun run) => KeptFailures.Contains(run, ReferenceEqualityComparer.Instance);

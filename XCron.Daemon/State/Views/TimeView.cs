@@ -95,11 +95,11 @@ internal sealed record RunView(OpenRun? Open, FinishedRun? Ended)
 
     public string AfterRun => Open?.AfterRun ?? Ended!.AfterRun;
 
-    public RunMarks Marks => Open?.Marks ?? Ended!.Marks;
+    public RunFlags Flags => Open?.Flags ?? Ended!.Flags;
 
-    public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
+    public bool HasOwnBody => Flags.HasFlag(RunFlags.OwnBody);
 
     public Work Work => Open?.Work ?? Ended!.Work;
 
-    public bool HasFailed => Ended?.IsFailure ?? Marks.HasFlag(RunMarks.HadFailed);
+    public bool HasFailed => Ended?.IsFailure ?? Flags.HasFlag(RunFlags.HadFailed);
 }

@@ -44,7 +44,7 @@ internal sealed class SeatProcess
         _dialer = new SeatDialer(this, world);
         Host = new MembershipHost(
             identity, _options, _dialer, new Seat(machine.Disk, _options, Traces.None),
-            new AdmissionMark(machine.Disk, Traces.None), _clock, new Random(world.Random.Next()), Traces.None);
+            new AdmissionMarker(machine.Disk, Traces.None), _clock, new Random(world.Random.Next()), Traces.None);
         Transport = new SeatTransport(this, world);
         Action<LogEntry, ulong> applied = (entry, hash) => world.Witness.Applied(this, entry, hash);
         State = world.Plan.HasDigests

@@ -223,7 +223,9 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
         // If the task gets its first ledger here, its earlier failures have no debts, and would look settled. So its
         // earlier runs are marked as extra, which is the mark of every run that the ledger does not count.
-        return MarkRules.BeginsLedger(task, watched, state.Tasks.Version) ? MarkRules.MarkExtra(watched) : watched;
+        return RunFlagRules.BeginsLedger(task, watched, state.Tasks.Version)
+            ? RunFlagRules.MarkExtra(watched)
+            : watched;
     }
 
     /// <summary>Gives a restored task what the replaced task has done, so that no time is sent twice.</summary>

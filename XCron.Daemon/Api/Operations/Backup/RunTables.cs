@@ -126,20 +126,20 @@ internal static class RunTables
             .Doc("The end of an outage can bring its next attempt forward, but not to before this time.")
         .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
-    /// <summary>Adds a flag for each bit of <see cref="RunMarks"/>.</summary>
+    /// <summary>Adds a flag for each bit of <see cref="RunFlags"/>.</summary>
     private static LineTable<T> Marks<T>(this LineTable<T> table, Func<T, int> get, Action<T, int> set)
         where T : class, new()
     {
-        table = Add("dismissed", RunMarks.Dismissed).Doc("Whether its scheduled time was dismissed.");
-        table = Add("extra", RunMarks.Extra).Doc("Whether it is a run of a watched task that pays no debt.");
-        table = Add("own_body", RunMarks.OwnBody).Doc("Whether runTask has given it a body of its own.");
-        table = Add("backfill", RunMarks.Backfill).Doc("Whether a backfill has opened it.");
-        table = Add("repeats_success", RunMarks.RepeatsSuccess).Doc("Whether it repeats work that was done.");
-        table = Add("off_schedule", RunMarks.OffSchedule).Doc("Whether its time was none of the schedule.");
-        table = Add("repeats_steps", RunMarks.RepeatsSteps).Doc("Whether the followers repeat its time too.");
-        return Add("had_failed", RunMarks.HadFailed).Doc("Whether it had failed before it was opened again.");
+        table = Add("dismissed", RunFlags.Dismissed).Doc("Whether its scheduled time was dismissed.");
+        table = Add("extra", RunFlags.Extra).Doc("Whether it is a run of a watched task that pays no debt.");
+        table = Add("own_body", RunFlags.OwnBody).Doc("Whether runTask has given it a body of its own.");
+        table = Add("backfill", RunFlags.Backfill).Doc("Whether a backfill has opened it.");
+        table = Add("repeats_success", RunFlags.RepeatsSuccess).Doc("Whether it repeats work that was done.");
+        table = Add("off_schedule", RunFlags.OffSchedule).Doc("Whether its time was none of the schedule.");
+        table = Add("repeats_steps", RunFlags.RepeatsSteps).Doc("Whether the followers repeat its time too.");
+        return Add("had_failed", RunFlags.HadFailed).Doc("Whether it had failed before it was opened again.");
 
-        LineTable<T> Add(string name, RunMarks mark) => table.Flag(
+        LineTable<T> Add(string name, RunFlags mark) => table.Flag(
             name, run => (get(run) & (int)mark) != 0, (run, isSet) => set(run, get(run) | (isSet ? (int)mark : 0)));
     }
 

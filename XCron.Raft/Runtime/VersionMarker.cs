@@ -6,7 +6,7 @@ namespace XCron.Raft.Runtime;
 /// A version of an <see cref="IVersionedStateMachine"/> as bytes: a fixed prefix, and the number in little-endian
 /// order. As a command, it raises the version. Every snapshot of a version above 0 begins with it.
 /// </summary>
-internal static class VersionMark
+internal static class VersionMarker
 {
     public const int Bytes = 16 + sizeof(uint);
 

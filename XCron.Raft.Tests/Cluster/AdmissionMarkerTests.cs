@@ -3,7 +3,7 @@ using XCron.Raft.Storage;
 
 namespace XCron.Raft.Tests.Cluster;
 
-internal sealed class AdmissionMarkTests
+internal sealed class AdmissionMarkerTests
 {
     private DirectoryInfo _directory = null!;
 
@@ -35,5 +35,5 @@ internal sealed class AdmissionMarkTests
         Assert.That(mark.IsSet, Is.False);
     }
 
-    private static AdmissionMark Mark(string directory) => new(new PosixDisk(directory), Traces.None);
+    private static AdmissionMarker Mark(string directory) => new(new PosixDisk(directory), Traces.None);
 }

@@ -3,7 +3,7 @@ using XCron.Raft.Storage;
 namespace XCron.Raft.Cluster;
 
 /// <summary>Remembers across restarts that this node's cluster is the one that it belongs to for good.</summary>
-internal interface IAdmissionMark
+internal interface IAdmissionMarker
 {
     bool IsSet { get; }
 
@@ -22,7 +22,7 @@ internal interface IAdmissionMark
 /// If the machine crashes after the commit but before the file is written, the file is missing. If the node is removed
 /// before it has started again and read its log, it then asks to join and becomes a member again.
 /// </remarks>
-internal sealed class AdmissionMark(IDisk disk, ClusterTrace trace) : IAdmissionMark
+internal sealed class AdmissionMarker(IDisk disk, ClusterTrace trace) : IAdmissionMarker
 {
     public const string Name = "taken-in";
 

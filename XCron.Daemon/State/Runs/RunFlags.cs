@@ -1,11 +1,11 @@
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// Facts that stay with a run: while it is open, in the history, and in the log of failures. A success clears all marks
-/// except <see cref="StoredMarks.KeptBySuccess"/>. The numbers are stored.
+/// Facts that stay with a run: while it is open, in the history, and in the log of failures. A success clears all flags
+/// except <see cref="StoredFlags.KeptBySuccess"/>. The numbers are stored.
 /// </summary>
 [Flags]
-internal enum RunMarks
+internal enum RunFlags
 {
     None = 0,
 
@@ -43,18 +43,18 @@ internal enum RunMarks
     RepeatsSteps = 128,
 }
 
-internal static class StoredMarks
+internal static class StoredFlags
 {
-    /// <summary>The marks that say what kind of run it is.</summary>
-    public const RunMarks KeptBySuccess =
-        RunMarks.OwnBody | RunMarks.Backfill | RunMarks.OffSchedule | RunMarks.RepeatsSteps;
+    /// <summary>The flags that say what kind of run it is.</summary>
+    public const RunFlags KeptBySuccess =
+        RunFlags.OwnBody | RunFlags.Backfill | RunFlags.OffSchedule | RunFlags.RepeatsSteps;
 
-    // Each mark is one bit, so all combinations of marks are less than twice the highest mark.
-    private const int HighestMark = (int)RunMarks.RepeatsSteps;
+    // Each flag is one bit, so all combinations of flags are less than twice the highest flag.
+    private const int HighestFlag = (int)RunFlags.RepeatsSteps;
 
     /// <exception cref="InvalidDataException">The number is of a newer version.</exception>
-    public static RunMarks Read(long stored) =>
-        stored is >= 0 and < 2 * HighestMark
-            ? (RunMarks)stored
+    public static RunFlags Read(long stored) =>
+        stored is >= 0 and < 2 * HighestFlag
+            ? (RunFlags)stored
             : throw new InvalidDataException($"This version does not know the marks {stored} of a run.");
 }

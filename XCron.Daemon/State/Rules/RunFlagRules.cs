@@ -4,12 +4,12 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Gives runs two of their <see cref="RunMarks"/>: Dismissed, and Extra for a run that the ledger does not track. For
+/// Gives runs two of their <see cref="RunFlags"/>: Dismissed, and Extra for a run that the ledger does not track. For
 /// example, a person dismisses Tuesday on Monday. The ledger has that dismissal only until the schedule passes Tuesday.
-/// In that log entry, Tuesday's run or its row of skipped times gets the mark. <c>RecordChange</c> calls
+/// In that log entry, Tuesday's run or its row of skipped times gets the flag. <c>RecordChange</c> calls
 /// <see cref="Carry"/> after every change. Pure functions.
 /// </summary>
-internal static class MarkRules
+internal static class RunFlagRules
 {
     /// <summary>Marks as dismissed all runs and skips from one scheduled time up to and including another.</summary>
     public static TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
@@ -17,7 +17,7 @@ internal static class MarkRules
         var after = task with
         {
             Runs = task.Runs.Map(run => firstMs <= run.ScheduledMs && run.ScheduledMs <= lastMs
-                ? run with { Marks = run.Marks | RunMarks.Dismissed }
+                ? run with { Flags = run.Flags | RunFlags.Dismissed }
                 : run),
             History = task.History?.Map(run => IsMeant(run) ? Dismiss(run) : run),
             OwnBodies = task.OwnBodies?.MapFailures(run => IsMeant(run) ? null : run), // Null ends the failure.
@@ -46,7 +46,7 @@ internal static class MarkRules
     /// <summary>Marks all runs that may still need a success as unknown to the ledger.</summary>
     public static TaskRecord MarkExtra(TaskRecord task) => task with
     {
-        Runs = task.Runs.Map(static run => run with { Marks = run.Marks | RunMarks.Extra }),
+        Runs = task.Runs.Map(static run => run with { Flags = run.Flags | RunFlags.Extra }),
         History = task.History?.Map(MarkExtra),
         KeptFailure = task.KeptFailure is { } kept ? MarkExtra(kept) : null,
         Backfill = task.Backfill is { StoppedRun: { } stopped }
@@ -63,7 +63,7 @@ internal static class MarkRules
         after = after with
         {
             Runs = after.Runs.Map(run => before.Runs.Find(run.Sequence) is null
-                ? run with { Marks = run.Marks | MarksOf(run, ledger, version) }
+                ? run with { Flags = run.Flags | FlagsOf(run, ledger, version) }
                 : run),
         };
         return after.JustEnded.Any(SkipsDismissed)
@@ -79,24 +79,24 @@ internal static class MarkRules
             debt.State == DebtState.Dismissed && row.Touches(debt.ScheduledMs, debt.ScheduledMs)));
 
     private static FinishedRun Dismiss(FinishedRun run) =>
-        run.Status == RunStatus.Ok ? run : run with { Marks = run.Marks | RunMarks.Dismissed };
+        run.Status == RunStatus.Ok ? run : run with { Flags = run.Flags | RunFlags.Dismissed };
 
     private static FinishedRun MarkExtra(FinishedRun run) =>
-        run.Status is RunStatus.Ok or RunStatus.Skipped ? run : run with { Marks = run.Marks | RunMarks.Extra };
+        run.Status is RunStatus.Ok or RunStatus.Skipped ? run : run with { Flags = run.Flags | RunFlags.Extra };
 
-    /// <summary>The mark that a new run of a watched task gets.</summary>
-    private static RunMarks MarksOf(OpenRun run, Ledger ledger, ClusterVersion version)
+    /// <summary>The flag that a new run of a watched task gets.</summary>
+    private static RunFlags FlagsOf(OpenRun run, Ledger ledger, ClusterVersion version)
     {
         if (!run.IsByHand && ledger.Dismisses(run.ScheduledMs))
-            return RunMarks.Dismissed;
+            return RunFlags.Dismissed;
 
         // A time up to FreeUntilMs has no debt, for example because it was due before the task was watched. With
         // only_latest, or before release 0.7, it counts as settled. Otherwise it still needs a success, and gets Extra.
         var isFreeTime = !run.IsByHand && run.ScheduledMs <= ledger.FreeUntilMs;
         var areFreeTimesSettled = ledger.Spec.OnlyLatest || !version.Has(Rule.WatchSettlesNothing);
         if (isFreeTime && areFreeTimesSettled)
-            return RunMarks.None;
+            return RunFlags.None;
 
-        return ledger.Find(run.ScheduledMs) is null ? RunMarks.Extra : RunMarks.None;
+        return ledger.Find(run.ScheduledMs) is null ? RunFlags.Extra : RunFlags.None;
     }
 }
