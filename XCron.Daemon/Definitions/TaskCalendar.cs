@@ -66,7 +66,7 @@ internal static class TaskCalendar
         var before = TaskDraft.Decode(record.DefinitionBytes);
         var keepsPlan = keepsTimes && update.NextDueMs == record.NextDueMs
             && task.IsSame(TaskFields.StartAt, in before);
-        var plan = PlanRules.Outdate(keepsPlan ? record.Plan ?? new CalendarPlan() : task.Plan)!;
+        var plan = CalendarPlanRules.Outdate(keepsPlan ? record.Plan ?? new CalendarPlan() : task.Plan)!;
         update.Plan = plan;
 
         // Only due times after StartMs count, so a new plan must start before the next due time.

@@ -35,7 +35,7 @@ internal static class UpdateTaskHandler
         // New due times need a new calendar plan. If the command has none, the owner plans the task again.
         var proposedPlan = record.Plan;
         if (command.ReplacesDue)
-            proposedPlan = command.Plan ?? PlanRules.Outdate(record.Plan);
+            proposedPlan = command.Plan ?? CalendarPlanRules.Outdate(record.Plan);
 
         // Refuse has checked these three lookups.
         tables.Queues.TryFind(definition, out var queue);

@@ -165,7 +165,7 @@ internal static class RunEnding
         {
             NextDueMs = nextDueMs,
             NextDelayMs = (int)nextDelayMs,
-            Plan = PlanRules.Outdate(record.Plan),
+            Plan = CalendarPlanRules.Outdate(record.Plan),
         };
     }
 

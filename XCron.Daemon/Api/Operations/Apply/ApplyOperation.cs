@@ -93,7 +93,7 @@ internal sealed class ApplyOperation(
     /// <summary>Returns null if the state has changed before the batch was applied.</summary>
     private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs, bool masksHeaders)
     {
-        using var plan = new ApplyPlan(state, settings.Slots, request.Set) { MasksHeaders = masksHeaders };
+        using var plan = new ApplyChangeSet(state, settings.Slots, request.Set) { MasksHeaders = masksHeaders };
         plan.AddCalendars(request);
         plan.AddQueues(request);
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);

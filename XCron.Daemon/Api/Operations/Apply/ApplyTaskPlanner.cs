@@ -22,14 +22,14 @@ namespace XCron.Daemon.Api.Operations.Apply;
 
 /// <summary>
 /// Compares the tasks of an apply with the state, and adds the commands that remove the differences to an
-/// <see cref="ApplyPlan"/>. These commands are the steps of the plan's batch. The plan already has its queues and
+/// <see cref="ApplyChangeSet"/>. These commands are the items of its batch. The change set already has its queues and
 /// calendars. <see cref="AddSteps"/> lists the phases. Use an instance only once.
 /// </summary>
 internal sealed class ApplyTaskPlanner
 {
     private const int MaxNamed = 10;
 
-    private readonly ApplyPlan _plan;
+    private readonly ApplyChangeSet _plan;
     private readonly ApplyRequest _request;
     private readonly ITaskReader _state;
     private readonly TaskValidator _validator;
@@ -49,7 +49,7 @@ internal sealed class ApplyTaskPlanner
     private readonly Dictionary<string, int> _depths = new(StringComparer.Ordinal);
 
     /// <param name="leadMs">How far from now the changed schedules of existing tasks begin.</param>
-    public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, ApiSettings settings, long leadMs)
+    public ApplyTaskPlanner(ApplyChangeSet plan, ApplyRequest request, ApiSettings settings, long leadMs)
     {
         _plan = plan;
         _request = request;

@@ -15,7 +15,7 @@ namespace XCron.Daemon.Api.Operations.Apply;
 /// </summary>
 /// <param name="plan">Knows which names the request declares.</param>
 /// <param name="set">The set of the request.</param>
-internal sealed class Renames(ApplyPlan plan, string set)
+internal sealed class Renames(ApplyChangeSet plan, string set)
 {
     private readonly ITaskReader _state = plan.State.Tasks;
 

@@ -17,7 +17,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
 /// POST /xcron/dismissRun: a person says that one time, or all times up to a time, need no success. The call dismisses
-/// them in one task, or in each step of its chain. <see cref="DismissalPlan"/> makes the command for each task.
+/// them in one task, or in each step of its chain. <see cref="DismissalBuilder"/> makes the command for each task.
 /// </summary>
 internal sealed class DismissRunOperation(StateAccess state, ApiSettings settings)
     : IBodyOperation<DismissRunOperation.Request, DismissResponse>
@@ -193,7 +193,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         {
             Skips = request.Skips, RunsFollowers = request.Followers == Run,
         };
-        var plan = new DismissalPlan(state, settings, task, wish);
+        var plan = new DismissalBuilder(state, settings, task, wish);
 
         // A task without done_within owes nothing, so only its runs and the times in a pause can be dismissed.
         var hasNoRuns =
@@ -239,7 +239,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     /// A dry run counts each step, and its runs. A time without a run may be new, because a follower gets it only when
     /// the step before it is dismissed. And an until in the future also stands for the runs that have yet to come.
     /// </summary>
-    private static ApiError? RefuseUnplanned(Request request, TaskRecord task, DismissalPlan dismissal)
+    private static ApiError? RefuseUnplanned(Request request, TaskRecord task, DismissalBuilder dismissal)
     {
         var plan = request.Intent.Plan;
         if (!plan.IsWhole)

@@ -12,7 +12,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
-/// Decides for <see cref="DismissalPlan"/> whether the dismissal of one task is refused, and which warnings it gets.
+/// Decides for <see cref="DismissalBuilder"/> whether the dismissal of one task is refused, and which warnings it gets.
 /// The log applies the command only to this revision of the task, so the answers are still true then.
 /// </summary>
 /// <remarks>

@@ -253,7 +253,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         var wish = isOne
             ? new DismissalWish(ScheduledMs: item.TimeMs, UntilMs: 0)
             : new DismissalWish(ScheduledMs: 0, UntilMs: _untilMs);
-        var plan = new DismissalPlan(state, settings, view.Task, wish);
+        var plan = new DismissalBuilder(state, settings, view.Task, wish);
         if (plan.Error is { } error)
             return new(RepairOutcome.Refused) { Error = error };
 

@@ -92,7 +92,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
         update.ReplacesDue = true;
         update.NextDueMs = record.NextDueMs;
         update.NextDelayMs = record.NextDelayMs;
-        update.Plan = task.IsSet(TaskFields.Calendar) ? PlanRules.Outdate(record.Plan ?? new()) : null;
+        update.Plan = task.IsSet(TaskFields.Calendar) ? CalendarPlanRules.Outdate(record.Plan ?? new()) : null;
 
         // An earlier start_at does not make up for the times before the old one. A plan has only times after its
         // StartMs, so the - 1 keeps a time that is exactly at the old start_at.

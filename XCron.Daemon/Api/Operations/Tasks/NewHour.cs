@@ -262,7 +262,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     private void Replan(UpdateTask update, TaskRecord after, Zone zone)
     {
         var oldTask = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
-        var plan = PlanRules.Outdate(oldTask.Plan)!;
+        var plan = CalendarPlanRules.Outdate(oldTask.Plan)!;
         update.Plan = plan;
 
         // A mark is day * SecondsPerDay + the second of the day. FirstMark is the lowest mark that is to run, so it

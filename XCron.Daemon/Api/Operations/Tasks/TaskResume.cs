@@ -125,7 +125,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         if (isPeriodicWithoutDue)
         {
             // A task may have been imported paused, with nothing left to do but an open run.
-            resume.Plan = PlanRules.Outdate(record.Plan);
+            resume.Plan = CalendarPlanRules.Outdate(record.Plan);
             ReplaceDue(resume, DuePlanner.DueTimesOf(record, spec, schedule), nowMs, settings);
             return new(resume);
         }

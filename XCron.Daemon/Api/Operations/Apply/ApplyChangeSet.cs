@@ -22,7 +22,7 @@ namespace XCron.Daemon.Api.Operations.Apply;
 /// plans the calendars and queues, and <see cref="ApplyTaskPlanner"/> adds the tasks. The batch expects every item to
 /// be as it was read, also an item that does not change. So two concurrent applies never leave a mixture.
 /// </summary>
-internal sealed class ApplyPlan : IDisposable
+internal sealed class ApplyChangeSet : IDisposable
 {
     private const int FingerprintBytes = 16;
 
@@ -33,7 +33,7 @@ internal sealed class ApplyPlan : IDisposable
     private readonly SlotLimits _slots;
     private readonly DeclaringSets _otherSets;
 
-    public ApplyPlan(StateAccess state, SlotLimits slots, string set)
+    public ApplyChangeSet(StateAccess state, SlotLimits slots, string set)
     {
         State = state;
         _slots = slots;

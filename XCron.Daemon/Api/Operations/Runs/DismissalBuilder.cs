@@ -13,7 +13,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// Makes the command that dismisses times of one task, for dismissRun, its dry run and changeTasks. The state has no
 /// time zones, so the command carries the due times that the ledger does not list yet.
 /// </summary>
-internal sealed class DismissalPlan
+internal sealed class DismissalBuilder
 {
     /// <summary>
     /// A command's NextOwedMs says when the task is next checked for new debts. A time long past means at once.
@@ -31,7 +31,7 @@ internal sealed class DismissalPlan
     // Null unless the task is watched and has a next due time.
     private readonly DueTimes? _due;
 
-    public DismissalPlan(StateAccess state, ApiSettings settings, TaskRecord task, DismissalWish wish)
+    public DismissalBuilder(StateAccess state, ApiSettings settings, TaskRecord task, DismissalWish wish)
     {
         var nowMs = state.NowMs;
         _state = state;
