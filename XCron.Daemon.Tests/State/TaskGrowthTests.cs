@@ -30,7 +30,7 @@ internal sealed class TaskGrowthTests
         using var inbox = new TimingInbox(Self);
         var attempts = Sample.Inbox(TimeProvider.System);
         var loop = new TimingLoop(
-            log, Self, new FiringOptions(), inbox, new DueQueue(), attempts.Load, attempts,
+            log, Self, new FiringOptions(), inbox, new DueTaskBuffer(), attempts.Load, attempts,
             new ManualClock(StartMs), NullLogger.Instance);
         Apply(log, Sessions.Renew(Self));
         var withoutTasks = ReachableBytes.From(log) - log.TaskBytes;

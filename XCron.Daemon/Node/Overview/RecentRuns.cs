@@ -32,8 +32,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
-    private readonly RunQueue<TaskRun> _latest = new(KeyIfReopenable);
-    private readonly RunQueue<TaskRun> _failed = new(KeyIfReopenable);
+    private readonly EndedRunList<TaskRun> _latest = new(KeyIfReopenable);
+    private readonly EndedRunList<TaskRun> _failed = new(KeyIfReopenable);
     private readonly HashSet<TaskId> _open = [];
     private readonly Queue<KeptAttempt> _attempts = new();
     private readonly FailingTasks _failing = new();
@@ -329,7 +329,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _outcomes.AddTo(fromMs, stepMs, steps);
     }
 
-    private static void Keep(RunQueue<TaskRun> runs, TaskRun run, ref long forgottenUntilMs)
+    private static void Keep(EndedRunList<TaskRun> runs, TaskRun run, ref long forgottenUntilMs)
     {
         if (runs.Count == MaxKeptRuns)
             forgottenUntilMs = Math.Max(forgottenUntilMs, runs.Dequeue().Ended!.EndMs);
@@ -524,7 +524,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
-    private static void PutBefore(RunQueue<TaskRun> runs, List<TaskRun> earlierLatestFirst, ref long forgottenUntilMs)
+    private static void PutBefore(
+        EndedRunList<TaskRun> runs, List<TaskRun> earlierLatestFirst, ref long forgottenUntilMs)
     {
         TaskRun[] observedSinceLoad = [.. runs];
         runs.Clear();

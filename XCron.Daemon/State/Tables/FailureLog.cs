@@ -26,7 +26,8 @@ internal sealed class FailureLog : IFailedRuns
     public const int MaxTitleCharacters = 400;
 
     private readonly Lock _lock = new();
-    private readonly RunQueue<FailedRun> _runs = new(static failed => (new TaskId(failed.TaskId), failed.Run.Sequence));
+    private readonly EndedRunList<FailedRun> _runs =
+        new(static failed => (new TaskId(failed.TaskId), failed.Run.Sequence));
     private readonly SortedSet<(long Task, long ScheduledMs, long Sequence)> _byTime = [];
 
     // For each time without a success since it failed, the number of the run that stands for it.

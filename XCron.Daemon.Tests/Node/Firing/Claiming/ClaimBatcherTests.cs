@@ -16,7 +16,7 @@ internal sealed class ClaimBatcherTests : IDisposable
 
     private readonly ManualClock _clock = new(Now);
     private readonly MemoryLog _log = new();
-    private readonly DueQueue _due = new();
+    private readonly DueTaskBuffer _due = new();
     private readonly TimingInbox _timing = new(Self);
     private readonly SlowReplica _proposer = new();
     private readonly ClaimBatcher _claims;

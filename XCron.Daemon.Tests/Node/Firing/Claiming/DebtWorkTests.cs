@@ -24,7 +24,7 @@ internal sealed class DebtWorkTests : IDisposable
 
     private readonly ManualClock _clock = new(Now);
     private readonly MemoryLog _log = new();
-    private readonly DueQueue _due = new();
+    private readonly DueTaskBuffer _due = new();
     private readonly TimingInbox _timing = new(Self);
     private readonly HeldReplica _replica;
     private readonly ClaimBatcher _claims;

@@ -21,7 +21,7 @@ internal sealed class TimingLoopTests
     private ManualClock _clock = null!;
     private MemoryLog _log = null!;
     private TimingInbox _inbox = null!;
-    private DueQueue _due = null!;
+    private DueTaskBuffer _due = null!;
     private AttemptInbox _attempts = null!;
     private TimingLoop _loop = null!;
 
@@ -31,7 +31,7 @@ internal sealed class TimingLoopTests
         _clock = new ManualClock(StartMs);
         _log = new MemoryLog();
         _inbox = new TimingInbox(Self);
-        _due = new DueQueue();
+        _due = new DueTaskBuffer();
         _attempts = Sample.Inbox(_clock);
         _loop = LoopOf(new FiringOptions());
         _log.Observe(new Observer(_inbox));

@@ -22,7 +22,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 /// <remarks>
 /// A command is limited by its claims and by their <see cref="DebtWork"/>. When it has enough debts, the tasks with
-/// many more are put off: they stay first in the <see cref="DueQueue"/>, and the other tasks pass them.
+/// many more are put off: they stay first in the <see cref="DueTaskBuffer"/>, and the other tasks pass them.
 /// </remarks>
 internal sealed class ClaimBatcher(
     ITaskReader tasks,
@@ -30,7 +30,7 @@ internal sealed class ClaimBatcher(
     Func<bool> maySend,
     OwnerSession self,
     FiringOptions options,
-    DueQueue due,
+    DueTaskBuffer due,
     TimingInbox timing,
     FiringLoad load,
     TimeProvider time,

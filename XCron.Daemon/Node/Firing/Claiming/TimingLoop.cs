@@ -20,7 +20,7 @@ internal sealed class TimingLoop(
     OwnerSession self,
     FiringOptions options,
     TimingInbox inbox,
-    DueQueue due,
+    DueTaskBuffer due,
     FiringLoad load,
     AttemptInbox attempts,
     TimeProvider time,

@@ -30,7 +30,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     private readonly OwnerSession _self;
     private readonly ILogger _logger;
     private readonly Func<Func<Task>, Task> _start;
-    private readonly DueQueue _due = new();
+    private readonly DueTaskBuffer _due = new();
     private readonly TimingInbox _timingInbox;
     private readonly FiringLoad _load;
     private readonly LoggedOutcomes _outcomes;

@@ -9,7 +9,7 @@ namespace XCron.Daemon.State.Tables;
 /// <param name="idOf">
 /// Returns the id of a run, or null if nobody will search for the run. That saves its indexing.
 /// </param>
-internal sealed class RunQueue<T>(Func<T, (TaskId Task, long Sequence)?> idOf) : IReadOnlyCollection<T>
+internal sealed class EndedRunList<T>(Func<T, (TaskId Task, long Sequence)?> idOf) : IReadOnlyCollection<T>
 {
     private readonly LinkedList<T> _runs = new();
 

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// only after <see cref="ClaimBatcher"/> has released it, so no task is here twice. The timing loop also leaves its
 /// reports of waiting runs here, which go into the log with the next command of claims. Thread-safe.
 /// </summary>
-internal sealed class DueQueue
+internal sealed class DueTaskBuffer
 {
     private readonly Lock _gate = new();
     private readonly Queue<DueTask> _tasks = new();
