@@ -48,7 +48,7 @@ internal sealed class EventFeedTests
         _running.Run(task);
         _running.Start(task);
 
-        var events = await TurnAsync(first, token);
+        var events = await RunOnceAsync(first, token);
 
         using (Assert.EnterMultipleScope())
         {
@@ -70,7 +70,7 @@ internal sealed class EventFeedTests
         var reader = await OpenAsync(token);
         await _running.Host.PostAsync("/xcron/deleteTask", """{"name":"settle"}""");
 
-        var events = await TurnAsync(reader, token);
+        var events = await RunOnceAsync(reader, token);
 
         Assert.That(events[0], Is.EqualTo(
             ("task", $$"""{"task_id":"{{task}}","state":null,"next_run_time":null}""")));
@@ -86,7 +86,7 @@ internal sealed class EventFeedTests
             _running.Run(report);
         _running.Run(pay);
 
-        var events = await TurnAsync(reader, token);
+        var events = await RunOnceAsync(reader, token);
 
         Assert.That(events.Select(static told => told.Name), Is.EqualTo((string[])["run", "task"]));
         Assert.That(events.Select(static told => told.Data), Has.All.Contain("\"name\":\"pay\""));
@@ -98,11 +98,11 @@ internal sealed class EventFeedTests
         var reader = _feed.TryOpen()!;
         var names = new List<string>(EventsIn(await reader.ReadAsync(token)).Select(static told => told.Name));
         await PassAsync();
-        names.AddRange((await TurnAsync(reader, token)).Select(static told => told.Name));
+        names.AddRange((await RunOnceAsync(reader, token)).Select(static told => told.Name));
         await PassAsync();
         await _time.TimerOf(Turn);
         _running.Host.Cluster.Leader = NodeId.None;
-        names.AddRange((await TurnAsync(reader, token)).Select(static told => told.Name));
+        names.AddRange((await RunOnceAsync(reader, token)).Select(static told => told.Name));
 
         Assert.That(names, Is.EqualTo((string[])["cluster", "stats", "stats", "cluster", "stats"]));
     }
@@ -117,7 +117,7 @@ internal sealed class EventFeedTests
         for (var run = 0; run < runs; run++)
             _running.Run(task);
 
-        Assert.That((await TurnAsync(reader, token))[^1], Is.EqualTo(("reset", data)));
+        Assert.That((await RunOnceAsync(reader, token))[^1], Is.EqualTo(("reset", data)));
     }
 
     [Test]
@@ -133,7 +133,7 @@ internal sealed class EventFeedTests
 
         Assert.That(text.ToString(), Does.StartWith("event: reset\ndata: {}\n\n"));
         await PassAsync();
-        Assert.That((await TurnAsync(reader, token)).Select(told => told.Name), Does.Not.Contain("reset"));
+        Assert.That((await RunOnceAsync(reader, token)).Select(told => told.Name), Does.Not.Contain("reset"));
     }
 
     [Test]
@@ -173,7 +173,7 @@ internal sealed class EventFeedTests
         _time.Advance(Turn);
     }
 
-    private async Task<(string Name, string Data)[]> TurnAsync(
+    private async Task<(string Name, string Data)[]> RunOnceAsync(
         ChannelReader<ReadOnlyMemory<byte>> reader, CancellationToken token)
     {
         await PassAsync();

@@ -52,7 +52,7 @@ internal sealed class RestingMemoryTests
         {
             _heap.AllocatedBytes += bytes;
             _heap.Collected.Clear();
-            await _memory.TurnAsync();
+            await _memory.RunOnceAsync();
             turns.Add(string.Join(' ', _heap.Collected));
         }
 

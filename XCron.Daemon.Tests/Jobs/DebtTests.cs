@@ -356,7 +356,8 @@ internal sealed class DebtTests : IDisposable
             return MemoryProposer.Fault.None;
         };
 
-        await new DebtWatch(_world.Tasks, _world.Proposer, _world.Self, _world.Clock).TurnAsync(CancellationToken.None);
+        await new DebtWatch(_world.Tasks, _world.Proposer, _world.Self, _world.Clock)
+            .RunOnceAsync(CancellationToken.None);
         await change;
 
         Assert.That((await _world.OutstandingAsync(), proposals), Is.EqualTo(("job 10 paused", 3)));

@@ -177,9 +177,9 @@ internal sealed class JobWorld : IDisposable
 
     public async Task StepAsync()
     {
-        await _pauses.TurnAsync();
+        await _pauses.RunOnceAsync();
         await StepWithoutWatchAsync();
-        await new DebtWatch(_replica.Tasks, _proposer, _node.Self, Clock).TurnAsync(CancellationToken.None);
+        await new DebtWatch(_replica.Tasks, _proposer, _node.Self, Clock).RunOnceAsync(CancellationToken.None);
         _replica.Follow();
     }
 

@@ -119,7 +119,7 @@ internal sealed class SchedulerProcess : IDisposable
             did |= Context.Drain();
             did |= _executors.Turn();
             if (did || nowMs >= _timingDueMs)
-                did |= TurnTiming(nowMs);
+                did |= RunTimingOnce(nowMs);
             did |= Context.Drain();
         });
         if (_defects.Count > 0)
@@ -260,9 +260,9 @@ internal sealed class SchedulerProcess : IDisposable
         ended.SetResult();
     }
 
-    private bool TurnTiming(long nowMs)
+    private bool RunTimingOnce(long nowMs)
     {
-        if (Scheduler.Firing.TurnTiming() is not { } sleepMs)
+        if (Scheduler.Firing.RunTimingOnce() is not { } sleepMs)
         {
             _timingDueMs = long.MaxValue;
             return false;

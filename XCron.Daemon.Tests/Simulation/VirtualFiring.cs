@@ -121,14 +121,14 @@ internal sealed class VirtualFiring : IDisposable
             did |= _clock.FireDue();
             did |= _context.Drain();
             if (did || _hasNews || _time.NowMs >= _timingDueMs)
-                did |= TurnTiming();
+                did |= RunTimingOnce();
             _hasNews = _context.Drain();
             did |= _hasNews;
         });
         return did;
     }
 
-    private bool TurnTiming()
+    private bool RunTimingOnce()
     {
         var sleepMs = _firing.Timing.RunOnce();
         _firing.Dispatcher.Heartbeat();

@@ -98,9 +98,9 @@ internal sealed class ClusterView(
     public void Measure(OutageWatch outages)
     {
         // IsUpToDate is asked last, because it can change while the members are read.
-        _silences.Turn([.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)], IsUpToDate);
+        _silences.RunOnce([.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)], IsUpToDate);
         if (IsUpToDate)
-            Lateness.Turn(Firing.OldestOverdueMs, Firing.TakeLateAtStartMs(), outages.MayReport);
+            Lateness.RunOnce(Firing.OldestOverdueMs, Firing.TakeLateAtStartMs(), outages.MayReport);
         else
             Lateness.NoteStale();
     }

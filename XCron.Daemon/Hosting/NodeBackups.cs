@@ -44,8 +44,8 @@ internal sealed class NodeBackups
     public Func<Task>[] Loops(TimeSpan interval, CancellationToken stopping) =>
     [
         () => Loop.RunAsync(interval, stopping),
-        () => new TurnGuard("Looking for lost data", _time, _logger)
-            .RepeatAsync(() => Loss.TurnAsync(stopping), interval, stopping),
+        () => new IterationGuard("Looking for lost data", _time, _logger)
+            .RepeatAsync(() => Loss.RunOnceAsync(stopping), interval, stopping),
     ];
 
     private bool MayWriteBackup() => _readiness.IsUpToDate && _time.Settled.IsCompleted && !Loss.IsUndecided;

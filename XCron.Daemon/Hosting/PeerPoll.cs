@@ -19,13 +19,13 @@ internal sealed class PeerPoll(
     /// <summary>After so many failed calls in a row, a link is broken.</summary>
     private const int MaxFailures = 3;
 
-    // Replaced by each turn, read by requests.
+    // Replaced by each iteration, read by requests.
     private volatile Peer[] _peers = [];
 
     /// <summary>How long it takes until all nodes know of a change of a link.</summary>
     public TimeSpan Delay => MaxFailures * interval;
 
-    /// <summary>The answers of the members that have answered in the last turn.</summary>
+    /// <summary>The answers of the members that have answered in the last iteration.</summary>
     public IEnumerable<PeerAnswer> Answers => _peers.Where(static peer => peer.Failures == 0).Select(one => one.Last!);
 
     /// <summary>Whether no member has answered yet, and it is too early to take all of them for down.</summary>
@@ -51,7 +51,7 @@ internal sealed class PeerPoll(
     public Dictionary<ulong, string> Links => _peers.Where(static peer => peer.Failures is 0 or MaxFailures)
         .ToDictionary(static peer => peer.Id.Value, static peer => peer.Error);
 
-    /// <summary>Who has answered at a member's address in the last turn, if it was another node.</summary>
+    /// <summary>Who has answered at a member's address in the last iteration, if it was another node.</summary>
     public string? StrangerAt(NodeId id) => Array.Find(_peers, peer => peer.Id == id)?.Stranger;
 
     /// <summary>
@@ -75,7 +75,9 @@ internal sealed class PeerPoll(
         ];
     }
 
-    /// <summary>The address of a member that has answered in the last turn, and has another default zone.</summary>
+    /// <summary>
+    /// The address of a member that has answered in the last iteration, and has another default zone.
+    /// </summary>
     public string? FindMemberWithOtherZone() =>
         (from answer in Answers
          where answer.Reply.OtherSettings.Contains(Settings.DefaultTimezone.Label)
@@ -83,7 +85,7 @@ internal sealed class PeerPoll(
          select member.Address).FirstOrDefault();
 
     /// <summary>Call this from one thread at a time.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
         settings.Refresh();
         _peers = await Task.WhenAll(raft.Membership.Members.Where(member => member.Id != raft.Self).Select(PollAsync));

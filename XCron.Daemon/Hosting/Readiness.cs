@@ -58,7 +58,7 @@ internal sealed class Readiness(
         if (_stage is not null)
             return null;
 
-        var sinceTurn = time.GetElapsedTime(firing.Figures.LastTurnTimestamp);
+        var sinceTurn = time.GetElapsedTime(firing.Figures.LastIterationTimestamp);
         return sinceTurn > LoopStuckAfter ? $"the timing loop has been stuck for {sinceTurn.TotalSeconds:0} s" : null;
     }
 

@@ -37,7 +37,7 @@ internal sealed class RestingMemory(RestingMemory.IHeap heap, Func<bool> isRunDu
     }
 
     /// <summary>Call this once in each <see cref="Interval"/>.</summary>
-    public Task TurnAsync()
+    public Task RunOnceAsync()
     {
         var allocated = heap.AllocatedBytes;
         var isBusy = allocated - _allocatedBefore > BusyBytes;

@@ -362,23 +362,24 @@ internal sealed class Scheduler : IAsyncDisposable
             () => _memory.RunAsync(sweep, OtherMemoryLimits, _around.PollInterval, stopping),
             () => _alerts.RunAsync(_around.PollInterval, stopping),
             () => Repeat("Watching the nodes", MeasureAsync, stopping),
-            () => new TurnGuard("Reporting problems", _time, _logger).RepeatAsync(
-                () => reconciler.TurnAsync(_clusterView.Read(), () => Readiness.IsUpToDate), 2 * _around.PollInterval,
+            () => new IterationGuard("Reporting problems", _time, _logger).RepeatAsync(
+                () => reconciler.RunOnceAsync(_clusterView.Read(), () => Readiness.IsUpToDate),
+                2 * _around.PollInterval,
                 stopping),
             () => Api.Reports.RunAsync(stopping),
-            () => Repeat("Watching the writes", _writes.TurnAsync, stopping),
-            () => Repeat("Reporting outages", _outages.TurnAsync, stopping),
-            () => Repeat("Watching the services", () => _runs.Services.TurnAsync(Readiness.IsUpToDate), stopping),
+            () => Repeat("Watching the writes", _writes.RunOnceAsync, stopping),
+            () => Repeat("Reporting outages", _outages.RunOnceAsync, stopping),
+            () => Repeat("Watching the services", () => _runs.Services.RunOnceAsync(Readiness.IsUpToDate), stopping),
             () => Repeat(
                 "Forecasting backlogs", () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))),
                 stopping),
-            () => Repeat("Ending pauses", pauses.TurnAsync, stopping),
+            () => Repeat("Ending pauses", pauses.RunOnceAsync, stopping),
             .. _backups?.Loops(_around.PollInterval, stopping) ?? [],
         ];
     }
 
     private Task Repeat(string what, Func<Task> turn, CancellationToken stopping) =>
-        new TurnGuard(what, _time, _logger).RepeatAsync(turn, _around.PollInterval, stopping);
+        new IterationGuard(what, _time, _logger).RepeatAsync(turn, _around.PollInterval, stopping);
 
     private Task MeasureAsync()
     {
@@ -414,7 +415,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private async Task PollAsync(CancellationToken stopping)
     {
-        await _poll.TurnAsync(stopping);
+        await _poll.RunOnceAsync(stopping);
         if (!_poll.AwaitsFirstAnswer)
             ApiParts.Keyless.Compared(ApiParts.Keys.AreOff && _missingKeys.MustShut(_poll.KeysOfOthers));
     }

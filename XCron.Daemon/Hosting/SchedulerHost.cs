@@ -123,10 +123,10 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Scheduler.RunFromFloorAsync(() => notes.RecordAsync(access, _logger, _stopping.Token), _stopping.Token),
             _raft.WatchAsync(_stopping.Token),
             _roots.RunAsync(_stopping.Token),
-            new TurnGuard("Reading the keys of the issuer", access.Time, _logger)
+            new IterationGuard("Reading the keys of the issuer", access.Time, _logger)
                 .RepeatAsync(RefreshIssuerAsync, SampleInterval, _stopping.Token),
-            new TurnGuard("Giving memory back", access.Time, _logger)
-                .RepeatAsync(memory.TurnAsync, RestingMemory.Interval, _stopping.Token),
+            new IterationGuard("Giving memory back", access.Time, _logger)
+                .RepeatAsync(memory.RunOnceAsync, RestingMemory.Interval, _stopping.Token),
             Scheduler.Readiness.ReportAsync(_logger, _stopping.Token),
         ];
     }

@@ -58,7 +58,7 @@ internal sealed class SystemdStatus : IAsyncDisposable
             }
             catch (SocketException)
             {
-                // There may be no file descriptor left. The next turn tries again.
+                // There may be no file descriptor left. The next iteration tries again.
             }
 
             await Task.Delay(hasStarted ? AfterStart : WhileStarting, time, _ending.Token);

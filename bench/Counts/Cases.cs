@@ -48,7 +48,7 @@ internal static class Cases
             {
                 Require(node.Call(path, body) == StatusCodes.Status200OK, "A create was refused.");
                 if (call * (tasks / calls) % TasksInTurn == 0)
-                    node.TurnTiming();
+                    node.RunTimingOnce();
             }
 
             Require(node.State.Counters.Created == expected, "Not all tasks were created.");

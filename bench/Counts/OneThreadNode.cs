@@ -71,7 +71,7 @@ internal sealed class OneThreadNode : SynchronizationContext, IDisposable
     public void Advance(TimeSpan step) => _clock.Advance(step);
 
     /// <summary>Lets the timing loop take in the new tasks.</summary>
-    public void TurnTiming() => _scheduler.Firing.TurnTiming();
+    public void RunTimingOnce() => _scheduler.Firing.RunTimingOnce();
 
     /// <summary>Runs all loops. Time passes only while they have nothing to do.</summary>
     public void RunUntil(Func<bool> isDone)
@@ -81,7 +81,7 @@ internal sealed class OneThreadNode : SynchronizationContext, IDisposable
         {
             if (Now > limit)
                 throw new TimeoutException($"The node is stuck: {_scheduler.Firing.Figures}");
-            if (_scheduler.Firing.TurnTiming() > 0 && _posted.Count == 0)
+            if (_scheduler.Firing.RunTimingOnce() > 0 && _posted.Count == 0)
                 _clock.Advance(TimeSpan.FromMilliseconds(1));
             for (var count = _posted.Count; count > 0 && _posted.TryDequeue(out var next); count--)
                 next.Work(next.State);

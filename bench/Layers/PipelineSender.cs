@@ -41,7 +41,7 @@ internal sealed class PipelineSender : ILayeredSender, IReplica, IFiringMetrics
         }));
 
         // The first turns read the whole state. Later, they would offer runs again whose results were left out.
-        while (_executor.TurnTiming() == 0)
+        while (_executor.RunTimingOnce() == 0)
         {
         }
 

@@ -36,7 +36,7 @@ internal static class HistorySearches
             if ((row + 1) % RowsInTurn != 0)
                 continue;
             var start = Time.GetTimestamp();
-            await executor.TurnAsync(CancellationToken.None);
+            await executor.RunOnceAsync(CancellationToken.None);
             writing += Time.GetElapsedTime(start);
             if (row + 1 == rows / 10 || row + 1 == rows)
                 Print($"{row + 1:N0} rows: this process has {Environment.WorkingSet / 1e6:N0} MB");

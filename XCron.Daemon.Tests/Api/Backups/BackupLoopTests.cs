@@ -37,11 +37,11 @@ internal sealed class BackupLoopTests : IDisposable
     [Test]
     public async Task An_empty_cluster_writes_none_and_its_first_task_is_saved_at_once()
     {
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That((Files.Length, _executor.Figures.Works), Is.EqualTo((0, true)));
 
         await CreateAsync();
-        await TurnAsync();
+        await RunOnceAsync();
 
         var path = Path.Join(_folder, Files.Single());
         using var text = new StreamReader(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
@@ -61,15 +61,15 @@ internal sealed class BackupLoopTests : IDisposable
     public async Task Restarts_neither_skip_nor_multiply_backups()
     {
         await CreateAsync();
-        await TurnAsync();
+        await RunOnceAsync();
         for (var restart = 0; restart < 3; restart++)
         {
             _executor = Start();
-            await TurnAsync(HourMs / 4);
+            await RunOnceAsync(HourMs / 4);
         }
 
         Assert.That(Numbers, Is.EqualTo([1]));
-        await TurnAsync(HourMs / 4);
+        await RunOnceAsync(HourMs / 4);
         Assert.That(Numbers, Is.EqualTo([1, 2]));
     }
 
@@ -77,12 +77,12 @@ internal sealed class BackupLoopTests : IDisposable
     public async Task After_a_clock_that_was_ahead_backups_go_on_and_the_oldest_are_deleted()
     {
         await CreateAsync();
-        await TurnAsync();
-        await TurnAsync(HourMs);
+        await RunOnceAsync();
+        await RunOnceAsync(HourMs);
 
         _clock.Set(_clock.NowMs - (10_000 * HourMs));
         _executor = Start();
-        await TurnAsync();
+        await RunOnceAsync();
 
         Assert.That(Numbers, Is.EqualTo([2, 3]));
     }
@@ -101,7 +101,7 @@ internal sealed class BackupLoopTests : IDisposable
         await CreateAsync();
 
         for (var hour = 0; hour < 4; hour++)
-            await TurnAsync(HourMs);
+            await RunOnceAsync(HourMs);
 
         Assert.That(Files, Has.Length.EqualTo(others.Length + 2).And.SupersetOf(others));
     }
@@ -112,17 +112,17 @@ internal sealed class BackupLoopTests : IDisposable
     {
         var retryMs = (long)BackupLoop.RetryAfter.TotalMilliseconds;
         await CreateAsync();
-        await TurnAsync();
+        await RunOnceAsync();
 
         (_reserveBytes, _api.Replica.HasBarrier) = (long.MaxValue / 2, cause != "no majority");
-        await TurnAsync(HourMs);
-        await TurnAsync(retryMs - 1);
-        await TurnAsync(1);
+        await RunOnceAsync(HourMs);
+        await RunOnceAsync(retryMs - 1);
+        await RunOnceAsync(1);
         Assert.That(_executor.Figures, Has.Property("Failures").EqualTo(2).And.Property("Error").Contain(cause));
         Assert.That(Numbers, Is.EqualTo([1]));
 
         (_reserveBytes, _api.Replica.HasBarrier) = (0, true);
-        await TurnAsync(retryMs);
+        await RunOnceAsync(retryMs);
         Assert.That((_executor.Figures.Failures, Numbers.Length), Is.EqualTo((0, 2)));
     }
 
@@ -133,7 +133,7 @@ internal sealed class BackupLoopTests : IDisposable
         _diskWorks.Reset();
         for (var failures = 1; failures <= 2; failures++)
         {
-            var turn = TurnAsync();
+            var turn = RunOnceAsync();
             await _hangs.Task;
             _clock.Advance((long)BackupDeadline.MaxSilence.TotalMilliseconds);
             await turn;
@@ -142,7 +142,7 @@ internal sealed class BackupLoopTests : IDisposable
 
         Assert.That(_executor.Figures.Error, Does.Contain("no progress for 60 s"));
         _diskWorks.Set();
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That(Numbers, Is.EqualTo([1]));
     }
 
@@ -152,7 +152,7 @@ internal sealed class BackupLoopTests : IDisposable
         await CreateAsync();
         Directory.CreateDirectory(Path.Join(_folder, new BackupName(Prefix, 1, _clock.GetUtcNow()).ToString()));
 
-        await TurnAsync();
+        await RunOnceAsync();
 
         Assert.That(_executor.Figures, Has.Property("Failures").EqualTo(1).And.Property("Error").Not.Contain(Prefix));
         Assert.That(Files, Is.Empty);
@@ -161,10 +161,10 @@ internal sealed class BackupLoopTests : IDisposable
     private Task<ApiAnswer> CreateAsync() => _api.PostAsync(
         "/xcron/createTask", """{"type": 1, "format": "@yearly", "callback": {"url": "http://shop.test/"}}""");
 
-    private Task TurnAsync(long afterMs = 0)
+    private Task RunOnceAsync(long afterMs = 0)
     {
         _clock.Advance(afterMs);
-        return _executor.TurnAsync(CancellationToken.None);
+        return _executor.RunOnceAsync(CancellationToken.None);
     }
 
     private BackupLoop Start() => new(

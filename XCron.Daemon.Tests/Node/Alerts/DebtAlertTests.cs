@@ -174,7 +174,7 @@ internal sealed class DebtAlertTests : IDisposable
         {
             var fault = second is > 100 and < 250 ? MemoryProposer.Fault.Rejected : MemoryProposer.Fault.None;
             _world.Proposer.NextFault = () => fault;
-            await heartbeat.TurnAsync(CancellationToken.None);
+            await heartbeat.RunOnceAsync(CancellationToken.None);
             _world.Clock.Advance(1000);
         }
 
@@ -183,7 +183,7 @@ internal sealed class DebtAlertTests : IDisposable
         foreach (var url in (string[])["https://other.test/ping", ""])
         {
             options.Reload(new AlertOptions { HeartbeatUrl = url });
-            await heartbeat.TurnAsync(CancellationToken.None);
+            await heartbeat.RunOnceAsync(CancellationToken.None);
             _world.Clock.Advance(60_000);
         }
 
@@ -213,7 +213,7 @@ internal sealed class DebtAlertTests : IDisposable
 
     private Task ListAddressesAsync(AlertOptions options) => new AddressWatch(
         _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock)
-        .TurnAsync();
+        .RunOnceAsync();
 
     /// <summary>Each call has a new notifier, as if another node had taken over.</summary>
     private async Task ListenAsync(AlertOptions options, int steps, int stepMs = 1000)
@@ -226,8 +226,8 @@ internal sealed class DebtAlertTests : IDisposable
         {
             clock.Advance(stepMs);
             await _world.StepAsync();
-            await reminders.TurnAsync();
-            await notifier.TurnAsync(CancellationToken.None);
+            await reminders.RunOnceAsync();
+            await notifier.RunOnceAsync(CancellationToken.None);
         }
 
         Task<CallbackAnswer> Hear(AlertMessage message, string id, CancellationToken stopping)

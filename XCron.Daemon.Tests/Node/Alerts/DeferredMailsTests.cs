@@ -22,7 +22,7 @@ internal sealed class DeferredMailsTests
         for (var minute = 0; minute < 120; minute++)
         {
             clock.Advance(60_000);
-            await mails.TurnAsync(isListed ? [server] : [], default);
+            await mails.RunOnceAsync(isListed ? [server] : [], default);
         }
 
         Assert.That(sent, Is.EqualTo(Enumerable.Repeat("full@a.test", retries).Prepend("full@a.test ops@a.test")));

@@ -298,18 +298,18 @@ internal sealed class FlappingTaskTests : IDisposable
     private Task TakeOverAsync()
     {
         _turns.Clear();
-        _turns.Add(new Reminders(_world.Tasks, _world.Proposer, _world.Self, _options, _world.Clock).TurnAsync);
+        _turns.Add(new Reminders(_world.Tasks, _world.Proposer, _world.Self, _options, _world.Clock).RunOnceAsync);
         foreach (var address in _addresses)
         {
             var notifier = new Notifier(
                 Parse(address), _world.Tasks, _world.Proposer, _world.Self, _options,
                 (message, id, _) => HearAsync(address, id, message), _world.Clock, NullLogger.Instance);
-            _turns.Add(() => notifier.TurnAsync(CancellationToken.None));
+            _turns.Add(() => notifier.RunOnceAsync(CancellationToken.None));
         }
 
         return new AddressWatch(
             _world.Tasks, _world.Proposer, _world.Self, _options, static _ => true, _world.Clock)
-            .TurnAsync();
+            .RunOnceAsync();
     }
 
     private Task<CallbackAnswer> HearAsync(string address, string id, AlertMessage message)

@@ -33,7 +33,7 @@ internal sealed class NotifierTests
         _log.AssignAll(First);
 
         // The address becomes known while there is nothing to tell.
-        await TurnAsync(Node(First), 1);
+        await RunOnceAsync(Node(First), 1);
     }
 
     [Test]
@@ -41,16 +41,16 @@ internal sealed class NotifierTests
     {
         var node = Node(First);
         End(1, ok: false);
-        await TurnAsync(node, 10);
+        await RunOnceAsync(node, 10);
         Assert.That(_heard, Is.Empty, "what comes within ten seconds is told together");
         End(2, ok: false);
         End(1, ok: false);
-        await TurnAsync(node, 30);
+        await RunOnceAsync(node, 30);
         End(1, ok: false);
-        await TurnAsync(node, 30);
+        await RunOnceAsync(node, 30);
         End(1, ok: true);
         End(1, ok: true);
-        await TurnAsync(node, 30);
+        await RunOnceAsync(node, 30);
 
         Assert.That(_heard, Is.EqualTo(new[] { "task-1 and task-2 failed", "task-1 succeeds again" }));
     }
@@ -60,12 +60,12 @@ internal sealed class NotifierTests
     public async Task Only_a_chat_gets_the_failures_of_a_family_at_growing_intervals(string address, int messages)
     {
         var node = Node(First, address);
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
 
         for (var order = 1; order <= 60; order++)
         {
             FailOrder(order);
-            await TurnAsync(node, 20);
+            await RunOnceAsync(node, 20);
         }
 
         Assert.That(_offered, Has.Count.EqualTo(messages));
@@ -77,7 +77,7 @@ internal sealed class NotifierTests
         const string Chat = "wecom+https://ops.test/robot";
         OwnerSession[] sessions = [First, Second];
         var nodes = Array.ConvertAll(sessions, session => Node(session, Chat));
-        await TurnAsync(nodes[0], 1);
+        await RunOnceAsync(nodes[0], 1);
 
         for (var order = 1; order <= 60; order++)
         {
@@ -85,8 +85,8 @@ internal sealed class NotifierTests
             _log.AssignAll(sessions[turn]);
             nodes[turn] = hasRestarted ? Node(sessions[turn], Chat) : nodes[turn];
             FailOrder(order);
-            await TurnAsync(nodes[turn], 19);
-            await TurnAsync(nodes[1 - turn], 1);
+            await RunOnceAsync(nodes[turn], 19);
+            await RunOnceAsync(nodes[1 - turn], 1);
         }
 
         // The first order, and those of the next five and ten minutes.
@@ -97,17 +97,17 @@ internal sealed class NotifierTests
     public async Task Other_news_is_not_delayed_by_a_family_and_takes_its_count_along()
     {
         var node = Node(First, "wecom+https://ops.test/robot");
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
         for (var order = 1; order <= 4; order++)
         {
             FailOrder(order);
-            await TurnAsync(node, 20);
+            await RunOnceAsync(node, 20);
         }
 
         End(100, ok: false, "HTTP 504");
-        await TurnAsync(node, 12);
+        await RunOnceAsync(node, 12);
         FailOrder(5, "connection refused");
-        await TurnAsync(node, 12);
+        await RunOnceAsync(node, 12);
 
         Assert.That(
             _offered.Select(static message => string.Join(' ', message.Lines.Select(static line => line.Subject))),
@@ -128,7 +128,7 @@ internal sealed class NotifierTests
     {
         FailOrder(1, one);
         FailOrder(2, other);
-        await TurnAsync(Node(First), 12);
+        await RunOnceAsync(Node(First), 12);
 
         Assert.That(_offered.Single().Lines, Has.Count.EqualTo(lines));
     }
@@ -137,14 +137,14 @@ internal sealed class NotifierTests
     public async Task Earlier_news_does_not_split_orders_that_fail_together([Range(1, 9, 4)] int secondsLater)
     {
         var node = Node(First, "wecom+https://ops.test/robot");
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
         End(100, ok: false);
-        await TurnAsync(node, secondsLater);
+        await RunOnceAsync(node, secondsLater);
 
         for (var order = 1; order <= 10; order++)
         {
             FailOrder(order);
-            await TurnAsync(node, 1);
+            await RunOnceAsync(node, 1);
         }
 
         Assert.That(_offered.Select(static message => message.Count), Is.EqualTo([11]));
@@ -154,13 +154,13 @@ internal sealed class NotifierTests
     public async Task Ever_new_causes_delay_other_news_by_ten_seconds_at_most()
     {
         var node = Node(First, "wecom+https://ops.test/robot");
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
         End(100, ok: false);
 
         for (var order = 1; order <= 21; order++)
         {
             FailOrder(order, $"HTTP {400 + order}");
-            await TurnAsync(node, 1);
+            await RunOnceAsync(node, 1);
         }
 
         Assert.That(_offered.Single().Lines[0].Subject, Does.StartWith("task-100 failed"));
@@ -187,9 +187,9 @@ internal sealed class NotifierTests
             End(second, ok: false, name: $"task-a{second}/b{second}");
             _clock.Advance(TurnMs);
             replica.Follow();
-            await watch.TurnAsync();
+            await watch.RunOnceAsync();
             foreach (var notifier in notifiers)
-                await notifier.TurnAsync(CancellationToken.None);
+                await notifier.RunOnceAsync(CancellationToken.None);
         }
 
         using var _ = Assert.EnterMultipleScope();
@@ -201,15 +201,15 @@ internal sealed class NotifierTests
     public async Task Another_node_goes_on_where_the_notifier_died_whether_it_had_told_or_not()
     {
         End(1, ok: false);
-        await TurnAsync(Node(First), 5);
+        await RunOnceAsync(Node(First), 5);
         _log.AssignAll(Second);
         var second = Node(Second);
-        await TurnAsync(second, 30);
+        await RunOnceAsync(second, 30);
         Assert.That(_heard, Is.EqualTo(new[] { "task-1 failed" }));
 
         _log.AssignAll(First);
-        await TurnAsync(Node(First), 30);
-        await TurnAsync(second, 30);
+        await RunOnceAsync(Node(First), 30);
+        await RunOnceAsync(second, 30);
         Assert.That(_heard, Has.Count.EqualTo(1), "the log says that it was told");
     }
 
@@ -232,7 +232,7 @@ internal sealed class NotifierTests
             {
                 var self = restart % 2 == 0 ? Second : First;
                 _log.AssignAll(self);
-                await TurnAsync(Node(self), 2);
+                await RunOnceAsync(Node(self), 2);
             }
         }
     }
@@ -243,11 +243,11 @@ internal sealed class NotifierTests
         var node = Node(First);
         End(1, ok: false);
         node.Proposer.NextFault = static () => MemoryProposer.Fault.UnknownAndLost;
-        await TurnAsync(node, 60);
+        await RunOnceAsync(node, 60);
         Assert.That(_heard, Has.Count.EqualTo(1));
 
         node.Proposer.NextFault = static () => MemoryProposer.Fault.None;
-        await TurnAsync(node, 2);
+        await RunOnceAsync(node, 2);
         Assert.That(_log.Tasks.Alerts.Addresses.Single().Told, Is.EqualTo(1));
     }
 
@@ -257,11 +257,11 @@ internal sealed class NotifierTests
         var first = Node(First);
         End(1, ok: false);
         first.Proposer.NextFault = static () => MemoryProposer.Fault.Rejected;
-        await TurnAsync(first, 12);
+        await RunOnceAsync(first, 12);
         _log.AssignAll(Second);
         first.Proposer.NextFault = static () => MemoryProposer.Fault.None;
-        await TurnAsync(first, 1);
-        await TurnAsync(Node(Second), 30);
+        await RunOnceAsync(first, 1);
+        await RunOnceAsync(Node(Second), 30);
 
         Assert.That(_heard, Has.Count.EqualTo(1));
     }
@@ -272,7 +272,7 @@ internal sealed class NotifierTests
         var node = Node(First);
         End(1, ok: false);
         node.Proposer.Barrier = static () => false;
-        await TurnAsync(node, 60);
+        await RunOnceAsync(node, 60);
 
         Assert.That(_heard, Is.Empty);
     }
@@ -294,9 +294,9 @@ internal sealed class NotifierTests
         };
 
         End(1, ok: false, "poison");
-        await TurnAsync(node, 12);
+        await RunOnceAsync(node, 12);
         End(2, ok: false, "no stock");
-        await TurnAsync(node, 600);
+        await RunOnceAsync(node, 600);
 
         Assert.That(taken.Select(static message => message.Summary), Is.EqualTo([shortened, "task-2 failed"]));
         Assert.That((taken[0].Count, taken[1].Incidents.Single().Detail), Is.EqualTo((1, "no stock")));
@@ -309,13 +309,13 @@ internal sealed class NotifierTests
         var node = Node(First);
         _answer = () => new CallbackAnswer { IsOk = false, HttpStatus = status, Error = "refused" };
         End(1, ok: false, "no stock");
-        await TurnAsync(node, 100);
+        await RunOnceAsync(node, 100);
         End(2, ok: false, "no money");
-        await TurnAsync(node, 100);
+        await RunOnceAsync(node, 100);
 
         _offered.Clear();
         _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
-        await TurnAsync(node, 400);
+        await RunOnceAsync(node, 400);
 
         Assert.That(_offered.Single().Incidents.Select(static one => one.Detail), Is.EqualTo(["no stock", "no money"]));
     }
@@ -326,11 +326,11 @@ internal sealed class NotifierTests
         var node = Node(First);
         _answer = static () => new CallbackAnswer { IsOk = false, HttpStatus = 500, Error = "HTTP 500" };
         End(1, ok: false);
-        await TurnAsync(node, 600);
+        await RunOnceAsync(node, 600);
         var tries = _heard.Count;
         _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
-        await TurnAsync(node, 320);
-        await TurnAsync(node, 320);
+        await RunOnceAsync(node, 320);
+        await RunOnceAsync(node, 320);
 
         using (Assert.EnterMultipleScope())
         {
@@ -348,7 +348,7 @@ internal sealed class NotifierTests
         End(1, ok: false);
         End(2, ok: false);
         End(2, ok: true);
-        await TurnAsync(Node(First, "https://new.test/"), 30);
+        await RunOnceAsync(Node(First, "https://new.test/"), 30);
 
         Assert.That(_heard, Is.EqualTo(new[] { "task-1 failed" }));
     }
@@ -358,15 +358,15 @@ internal sealed class NotifierTests
     {
         const string Address = "feishu+https://a.test/";
         var node = Node(First, Address);
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
         _clock.Advance(1_800_000 - (_clock.NowMs % 1_800_000));
         var hourMs = _clock.NowMs;
         End(1, ok: false);
-        await TurnAsync(node, 19);
+        await RunOnceAsync(node, 19);
         Assert.That(_heard, Is.Empty);
 
         while (_heard.Count == 0)
-            await TurnAsync(node, 1);
+            await RunOnceAsync(node, 1);
         Assert.That(_clock.NowMs - hourMs, Is.InRange(20_000, 61_000));
     }
 
@@ -374,16 +374,16 @@ internal sealed class NotifierTests
     public async Task An_address_with_a_prefix_is_told_only_of_its_tasks_and_does_not_hold_back_the_others()
     {
         var node = Node(First, "https://team.test/#prefix=task-2");
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
         End(1, ok: false);
         End(2, ok: false);
         _log.Apply(TaskCommands.EncodeIncident(new ReportIncident { Kind = IncidentKind.MemberGone, NodeId = 2 }));
-        await TurnAsync(node, 15);
+        await RunOnceAsync(node, 15);
         End(1, ok: true);
         _log.Apply(TaskCommands.EncodeIncident(new() { Kind = IncidentKind.MemoryNearlyFull, Detail = "other/" }));
-        await TurnAsync(node, 60);
+        await RunOnceAsync(node, 60);
         var kept = _log.Tasks.Alerts.Incidents.Select(static incident => incident.Name).ToArray();
-        await TurnAsync(node, (int)Notifier.SkipsAfter.TotalSeconds);
+        await RunOnceAsync(node, (int)Notifier.SkipsAfter.TotalSeconds);
 
         using (Assert.EnterMultipleScope())
         {
@@ -399,10 +399,10 @@ internal sealed class NotifierTests
         _log = new(ClusterVersion.V011);
         await BeginAsync();
         var node = Node(First, "https://team.test/#prefix=pay/");
-        await TurnAsync(node, 1);
+        await RunOnceAsync(node, 1);
         for (var task = 1; task <= IncidentRoom.MaxTasks + 1; task++)
             End(task, ok: false);
-        await TurnAsync(node, 15);
+        await RunOnceAsync(node, 15);
 
         Assert.That(_heard.Single(), Is.EqualTo("further tasks may have failed"));
     }
@@ -423,10 +423,10 @@ internal sealed class NotifierTests
         Assert.That(Encoding.UTF8.GetString(notice.Body.Span), Does.Contain(expected));
     }
 
-    private static async Task TurnAsync(TestNode node, int turns)
+    private static async Task RunOnceAsync(TestNode node, int turns)
     {
         for (; turns > 0; turns--)
-            await node.TurnAsync();
+            await node.RunOnceAsync();
     }
 
     private TestNode Node(OwnerSession self, string address = "https://ops.test/hook")
@@ -443,8 +443,8 @@ internal sealed class NotifierTests
         {
             _clock.Advance(TurnMs);
             replica.Follow();
-            await watch.TurnAsync();
-            await notifier.TurnAsync(CancellationToken.None);
+            await watch.RunOnceAsync();
+            await notifier.RunOnceAsync(CancellationToken.None);
         });
     }
 
@@ -493,5 +493,5 @@ internal sealed class NotifierTests
         }]));
     }
 
-    private sealed record TestNode(MemoryProposer Proposer, Func<Task> TurnAsync);
+    private sealed record TestNode(MemoryProposer Proposer, Func<Task> RunOnceAsync);
 }

@@ -205,7 +205,7 @@ internal sealed class ReconcilerTests : IDisposable
         for (var second = 0; second < 300; second += 10)
         {
             _world.Clock.Advance(10_000);
-            await _cluster.TurnAsync(_reconciler);
+            await _cluster.RunOnceAsync(_reconciler);
         }
     }
 

@@ -52,7 +52,7 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
         IsUpToDate = IsUpToDate,
     };
 
-    public Task TurnAsync(Reconciler reconciler) => reconciler.TurnAsync(Read(), () => IsUpToDate);
+    public Task RunOnceAsync(Reconciler reconciler) => reconciler.RunOnceAsync(Read(), () => IsUpToDate);
 }
 
 internal static class MemberChanges

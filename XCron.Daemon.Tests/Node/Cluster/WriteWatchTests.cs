@@ -34,7 +34,7 @@ internal sealed class WriteWatchTests
         foreach (var letter in seconds)
         {
             clock.Advance(1000);
-            await watch.TurnAsync();
+            await watch.RunOnceAsync();
             replica.Next = Task.FromResult(OutcomeOf('o'));
             await watch.ProposeAsync(Renewal);
             replica.Next = Task.FromResult(OutcomeOf(letter));

@@ -50,7 +50,7 @@ internal sealed class SteppedNode : IDisposable
 
     public void Turn()
     {
-        for (var turns = 0; _firing.TurnTiming() == 0; turns++)
+        for (var turns = 0; _firing.RunTimingOnce() == 0; turns++)
             Assert.That(turns, Is.LessThan(1000), "the timing loop turns in vain");
     }
 

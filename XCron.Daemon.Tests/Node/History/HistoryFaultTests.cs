@@ -33,7 +33,7 @@ internal sealed class HistoryFaultTests : IDisposable
             await node.ExpectAsync(Numbers(1, 20), isWhole: true, "history_failing");
         }
 
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
         await node.ExpectAsync(Numbers(1, 20), isWhole: true);
     }
@@ -44,7 +44,7 @@ internal sealed class HistoryFaultTests : IDisposable
     {
         var node = new HistoryNode(_store, _clock, new() { MaxBytes = 4_000_000, MaxFileRows = 5000 });
         node.Apply(1, 5000);
-        await node.TurnAsync();
+        await node.RunOnceAsync();
         await node.WorkAsync(5001, 5010);
         using var person = new SqliteDatabase(PathOf(node, 0));
         person.Execute("BEGIN; SELECT count(*) FROM rows");
@@ -60,7 +60,7 @@ internal sealed class HistoryFaultTests : IDisposable
         var node = new HistoryNode(_store, _clock, new());
 
         node.Apply(1, 13_000, message: new string('x', 1000));
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
         Assert.That(node.Trouble, Is.EqualTo("history_gap"));
     }
@@ -73,12 +73,12 @@ internal sealed class HistoryFaultTests : IDisposable
         {
             person.Execute("BEGIN EXCLUSIVE");
             node = restarts ? await RestartAsync() : node;
-            await node.TurnAsync();
+            await node.RunOnceAsync();
             await node.ExpectAsync(
                 [.. Numbers(1, 30), .. Numbers(61, 90)], isWhole: false, restarts ? "history_failing" : null);
         }
 
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
         await node.ExpectAsync(Numbers(1, 90), isWhole: true);
     }
@@ -92,12 +92,12 @@ internal sealed class HistoryFaultTests : IDisposable
         node = restarts ? await RestartAsync() : node;
 
         var first = await node.ReadAsync();
-        await node.TurnAsync();
+        await node.RunOnceAsync();
         await node.ExpectAsync([.. Numbers(1, 30), .. Numbers(61, 90)], isWhole: false, "history_gap");
         using var memory = new MemoryHistoryStore();
         node.Peers.Add(new HistoryNode(memory, _clock, Options));
         await node.Peers[0]!.WorkAsync(1, 90);
-        await node.Copier.TurnAsync(default);
+        await node.Copier.RunOnceAsync(default);
 
         Assert.That(first.IsWhole, Is.False);
         await node.ExpectAsync(Numbers(1, 90), isWhole: true);
@@ -120,7 +120,7 @@ internal sealed class HistoryFaultTests : IDisposable
         var node = await StartAsync();
 
         File.Copy(PathOf(node, 1), Path.Join(_folder.FullName, "copy.sqlite"));
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
         await node.ExpectAsync(Numbers(1, 90), isWhole: true);
     }
@@ -136,7 +136,7 @@ internal sealed class HistoryFaultTests : IDisposable
         await node.WorkAsync(11, 12_000);
         await node.ExpectAsync(Numbers(1, 10), isWhole: false, "history_failing");
         store.IsFull = static () => false;
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
         await node.ExpectAsync(Numbers(1, 12_000), isWhole: true);
     }
@@ -236,7 +236,7 @@ internal sealed class HistoryFaultTests : IDisposable
         _store.Dispose();
         var node = new HistoryNode(_store, _clock, Options);
         node.Restore(90);
-        await node.TurnAsync();
+        await node.RunOnceAsync();
         return node;
     }
 }

@@ -78,7 +78,7 @@ internal sealed class HistoryNode
 
     public void Restore(int index, int term = 1) => Writer.Recorder.SnapshotRestored(new(index), new(term));
 
-    public Task TurnAsync() => Writer.TurnAsync(CancellationToken.None);
+    public Task RunOnceAsync() => Writer.RunOnceAsync(CancellationToken.None);
 
     /// <summary>Applies ten entries in each turn.</summary>
     public async Task WorkAsync(int first, int last, long turnMs = 1)
@@ -87,7 +87,7 @@ internal sealed class HistoryNode
         {
             _clock.Advance(turnMs);
             Apply(first, Math.Min(last, first + 9));
-            await TurnAsync();
+            await RunOnceAsync();
         }
     }
 

@@ -75,13 +75,13 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
     {
         var later = Start();
         later.Apply(1, 20, term: 9);
-        await later.TurnAsync();
+        await later.RunOnceAsync();
 
         var node = Start();
         node.Restore(5, term: 2);
         node.Writer.Recorder.SessionRenewed(new(Self, new()));
         node.Apply(6, 8, term: 3);
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
         await node.ExpectAsync(Numbers(6, 8), isWhole: false, "history_gap");
     }
@@ -107,13 +107,13 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         node.Apply(11, Last, message: message);
         other.Apply(1, 10);
         other.Apply(11, Last / 2, message: message);
-        await other.TurnAsync();
+        await other.RunOnceAsync();
         other.Apply((Last / 2) + 1, Last, message: message);
         var (rows, isWhole) = await node.ReadAsync();
         Assert.That((rows.Count < Last, isWhole, node.Trouble), Is.EqualTo((true, false, "history_gap")));
 
         node.Peers.Add(other);
-        await node.Copier.TurnAsync(default);
+        await node.Copier.RunOnceAsync(default);
 
         await node.ExpectAsync(Numbers(1, Last), isWhole: true);
     }
@@ -124,7 +124,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         var node = Start();
         node.Peers.Add(null);
         if (hasOpenedFiles)
-            await node.TurnAsync();
+            await node.RunOnceAsync();
 
         node.Restore(100);
 
@@ -142,10 +142,10 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         await node.WorkAsync(101, 120);
         node.Peers.AddRange([late, null]);
 
-        await node.Copier.TurnAsync(default);
+        await node.Copier.RunOnceAsync(default);
         await node.ExpectAsync(Numbers(61, 120), isWhole: false, "history_copying");
         node.Peers[1] = first;
-        await node.Copier.TurnAsync(default);
+        await node.Copier.RunOnceAsync(default);
 
         await node.ExpectAsync(Numbers(1, 120), isWhole: true);
     }
@@ -161,7 +161,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         }
 
         node.Peers.Add(other);
-        await node.Copier.TurnAsync(default);
+        await node.Copier.RunOnceAsync(default);
 
         await node.ExpectAsync(Numbers(61, 70), isWhole: false);
     }
@@ -174,9 +174,9 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         node.Restore(1);
         node.Apply(2, 2, rowsInEntry: 3000);
         node.Peers.Add(other);
-        await node.TurnAsync();
+        await node.RunOnceAsync();
 
-        await node.Copier.TurnAsync(default);
+        await node.Copier.RunOnceAsync(default);
 
         Assert.That((await node.ReadAsync()).Rows, Has.Count.EqualTo(6000).And.EqualTo((await other.ReadAsync()).Rows));
     }
@@ -192,8 +192,8 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         node = Start(0, options);
         node.Peers.Add(other);
         node.Apply(1, 400);
-        await node.TurnAsync();
-        await node.Copier.TurnAsync(default);
+        await node.RunOnceAsync();
+        await node.Copier.RunOnceAsync(default);
 
         var (rows, isWhole) = await node.ReadAsync();
         Assert.That(_clock.NowMs - rows[0].EndedMs, Is.InRange(8 * DayMs, 9 * DayMs));
@@ -258,7 +258,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         for (var first = 1; first < 80_000; first += 2000)
         {
             node.Apply(first, first + 1999, message: "some text of a worker, which takes a part of the space");
-            await node.TurnAsync();
+            await node.RunOnceAsync();
             Assert.That(_stores[0].List().Sum(static file => file.Bytes), Is.AtMost(MaxBytes));
         }
 
@@ -278,7 +278,7 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         {
             full.Apply((turn * 150) + 1, (turn + 1) * 150, message: new string('x', 100));
             _clock.Advance(1000);
-            await full.TurnAsync();
+            await full.RunOnceAsync();
         }
 
         node.Restore((turns * 1500) - 1);
@@ -286,8 +286,8 @@ internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
         node.Peers.Add(full);
         for (var turn = 0; turn < 20; turn++)
         {
-            await node.TurnAsync();
-            await node.Copier.TurnAsync(default);
+            await node.RunOnceAsync();
+            await node.Copier.RunOnceAsync(default);
         }
 
         var (copied, kept) = ((await node.ReadAsync()).Rows.Count, (await full.ReadAsync()).Rows.Count);

@@ -133,7 +133,7 @@ internal sealed class CalendarFinderTests : IDisposable
     private async Task<string?> NotificationsAsync(AlertOptions options, long told)
     {
         var self = _world.Tasks.Ownership.Of(Notifier.Shard);
-        await new SetCluster(self.Node).TurnAsync(new(_world.Parts.Problems, _world.Replica, self, options));
+        await new SetCluster(self.Node).RunOnceAsync(new(_world.Parts.Problems, _world.Replica, self, options));
         return AlertMessage.Compose(_world.Tasks.Alerts, told, options, _world.Tasks, _world.Clock.NowMs)?.Summary;
     }
 }

@@ -24,16 +24,16 @@ internal sealed class MemoryFinderTests
     {
         var log = LogOf(["pay/eu/a", "pay/b", "pay/c", "", "", "order-1", "x"]);
 
-        Assert.That(await TurnAsync(log, 79), Is.Null);
-        Assert.That(await TurnAsync(log, 81), Does.Match(
+        Assert.That(await RunOnceAsync(log, 79), Is.Null);
+        Assert.That(await RunOnceAsync(log, 81), Does.Match(
             @"^81 % of the limit, most of it for pay/ \(4\d %\), tasks without a name \(2\d %\), order- \(1\d %\)$"));
         Assert.That(
             LineOf(log, Language.English),
             Does.StartWith("The memory for tasks is nearly full. Tasks use 81 % of the limit"));
         Assert.That(LineOf(log, Language.Chinese), Does.StartWith("任务内存即将用尽。 已用上限的 81%，占用最多的是 pay/"));
-        Assert.That(await TurnAsync(log, 77), Does.StartWith("81 %"));
-        Assert.That(await TurnAsync(log, 99), Does.StartWith("99 %"));
-        Assert.That(await TurnAsync(log, 74), Is.Null);
+        Assert.That(await RunOnceAsync(log, 77), Does.StartWith("81 %"));
+        Assert.That(await RunOnceAsync(log, 99), Does.StartWith("99 %"));
+        Assert.That(await RunOnceAsync(log, 74), Is.Null);
         Assert.That(LineOf(log, Language.English), Does.StartWith("The memory for tasks has room again"));
     }
 
@@ -46,9 +46,9 @@ internal sealed class MemoryFinderTests
         log.Create(1, 1000, Sample.OneShot());
         log.Apply(TaskCommands.EncodeClaims(Self, 1000, [claim]));
 
-        Assert.That(await TurnAsync(log, 92), Is.Null);
-        Assert.That(await TurnAsync(log, 97), Does.StartWith("97 %"));
-        Assert.That(await TurnAsync(log, 88), Is.Null);
+        Assert.That(await RunOnceAsync(log, 92), Is.Null);
+        Assert.That(await RunOnceAsync(log, 97), Does.StartWith("97 %"));
+        Assert.That(await RunOnceAsync(log, 88), Is.Null);
     }
 
     [Test]
@@ -57,7 +57,7 @@ internal sealed class MemoryFinderTests
         var log = LogOf(["pay/a", "shop/a"]);
         Assert.That(NamePrefix.TryParse("pay/", out var team));
 
-        Assert.That(await TurnAsync(log, 90), Does.Contain("shop/"));
+        Assert.That(await RunOnceAsync(log, 90), Does.Contain("shop/"));
         Assert.That(new GuardedTasks(log.Tasks, team!).OpenIncidents, Is.Empty);
     }
 
@@ -90,12 +90,12 @@ internal sealed class MemoryFinderTests
         AlertMessage.Compose(log.Tasks.Alerts, 0, new AlertOptions { Language = language })!.Lines
             .Select(static line => $"{line.Subject} {line.Text}").Single();
 
-    private async Task<string?> TurnAsync(MemoryLog log, int percent)
+    private async Task<string?> RunOnceAsync(MemoryLog log, int percent)
     {
         _limit = (long)(log.Tasks.TaskBytes * 100 / (percent + 0.5));
         var scope = SetCluster.ScopeOf(log.Tasks, new ManualClock(1)) with { MemoryLimitBytes = () => _limit };
         _reconciler ??= new(scope, new MemoryProposer(log), Self, new AlertOptions());
-        await new SetCluster(Self.Node).TurnAsync(_reconciler);
+        await new SetCluster(Self.Node).RunOnceAsync(_reconciler);
         return log.Tasks.OpenIncidents.SingleOrDefault()?.Detail;
     }
 }

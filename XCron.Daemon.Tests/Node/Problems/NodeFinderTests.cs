@@ -50,10 +50,10 @@ internal sealed class NodeFinderTests
     [Test]
     public async Task Late_runs_are_an_incident_until_they_are_clearly_on_time_again()
     {
-        Assert.That(await TurnAsync(60_000), Is.Empty);
-        Assert.That(await TurnAsync(75_000), Is.EqualTo(new[] { "runs_late a:1: the oldest is 75 s late" }));
-        Assert.That(await TurnAsync(59_000), Has.Length.EqualTo(1));
-        Assert.That(await TurnAsync(0), Is.Empty);
+        Assert.That(await RunOnceAsync(60_000), Is.Empty);
+        Assert.That(await RunOnceAsync(75_000), Is.EqualTo(new[] { "runs_late a:1: the oldest is 75 s late" }));
+        Assert.That(await RunOnceAsync(59_000), Has.Length.EqualTo(1));
+        Assert.That(await RunOnceAsync(0), Is.Empty);
         Assert.That(_log.Tasks.Alerts.News, Is.EqualTo(2));
     }
 
@@ -62,11 +62,11 @@ internal sealed class NodeFinderTests
     {
         await BeOnTimeAsync();
 
-        Assert.That(await TurnAsync(3_600_000), Is.Empty);
+        Assert.That(await RunOnceAsync(3_600_000), Is.Empty);
         _clock.Advance(58_000);
-        Assert.That(await TurnAsync(3_658_000), Is.Empty);
+        Assert.That(await RunOnceAsync(3_658_000), Is.Empty);
         _clock.Advance(3000);
-        Assert.That(await TurnAsync(3_661_000), Is.EqualTo(["runs_late a:1: the oldest is 3661 s late"]));
+        Assert.That(await RunOnceAsync(3_661_000), Is.EqualTo(["runs_late a:1: the oldest is 3661 s late"]));
     }
 
     [Test]
@@ -76,11 +76,11 @@ internal sealed class NodeFinderTests
         await BeOnTimeAsync();
 
         _log.AssignAll(Self);
-        await TurnAsync();
+        await RunOnceAsync();
         _clock.Advance(5000);
-        await TurnAsync();
+        await RunOnceAsync();
 
-        Assert.That(await TurnAsync(75_000), Is.EqualTo(["runs_late a:1: the oldest is 75 s late"]));
+        Assert.That(await RunOnceAsync(75_000), Is.EqualTo(["runs_late a:1: the oldest is 75 s late"]));
     }
 
     [TestCase(true)]
@@ -88,42 +88,42 @@ internal sealed class NodeFinderTests
     public async Task Two_failed_backups_are_an_incident_that_a_restart_does_not_end(bool areSwitchedOff)
     {
         _own = _own.WithBackups(failures: 1, "no space");
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
         _own = _own.WithBackups(failures: 2, "no space");
-        Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
         _own = _own.WithBackups(failures: 2, "no disk");
-        await TurnAsync();
+        await RunOnceAsync();
         _own = _own.WithBackups(failures: null);
-        Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no disk"]));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(["backup_failing a:1: no disk"]));
         _own = areSwitchedOff ? SetCluster.Member(Self.Node, "a:1") : _own.WithBackups(failures: 0);
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
     }
 
     [Test]
     public async Task A_disk_that_is_nearly_full_is_an_incident_until_there_is_space()
     {
         _own = _own.WithFreeDisk(7);
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "disk_nearly_full a:1: 7 % are free" }));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(new[] { "disk_nearly_full a:1: 7 % are free" }));
         _own = _own.WithFreeDisk(11);
-        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        Assert.That(await RunOnceAsync(), Has.Length.EqualTo(1));
         _own = _own.Showing(static shown => shown with { Machine = null });
-        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        Assert.That(await RunOnceAsync(), Has.Length.EqualTo(1));
         _own = _own.WithFreeDisk(20);
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
     }
 
     [Test]
     public async Task The_incident_about_missed_services_follows_them_and_has_words_in_each_language()
     {
         _own = _own.Saying(static said => said.MissedServices = "http://pay:80 (refused)");
-        await TurnAsync();
+        await RunOnceAsync();
         _own = _own.Saying(static said => said.MissedServices = "http://shop:80 (refused)");
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "node_cannot_reach a:1: http://shop:80 (refused)" }));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(new[] { "node_cannot_reach a:1: http://shop:80 (refused)" }));
         Assert.That(_log.Tasks.Alerts.Incidents.Single().HasNews);
         Assert.That(TextIn(Language.English), Does.Contain("It cannot reach http://shop:80 (refused)."));
         Assert.That(TextIn(Language.Chinese), Does.Contain("无法访问：http://shop:80 (refused)。"));
         _own = _own.Saying(static said => said.MissedServices = "");
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
         Assert.That(TextIn(Language.English), Does.Contain("can reach its services again"));
 
         string TextIn(Language language) =>
@@ -135,23 +135,23 @@ internal sealed class NodeFinderTests
     {
         _own = _own.WithFreeDisk(5);
         _other = _other! with { IsUp = false };
-        await TurnAsync();
+        await RunOnceAsync();
         _cluster.IsUpToDate = false;
         _clock.Advance(100_000);
-        Assert.That(await TurnAsync(100_000), Is.EqualTo(new[] { "disk_nearly_full a:1: 5 % are free" }));
+        Assert.That(await RunOnceAsync(100_000), Is.EqualTo(new[] { "disk_nearly_full a:1: 5 % are free" }));
         _cluster.IsUpToDate = true;
-        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        Assert.That(await RunOnceAsync(), Has.Length.EqualTo(1));
     }
 
     [Test]
     public async Task A_member_that_loads_its_snapshot_is_not_silent()
     {
         _other = _other! with { IsUp = false, IsReached = true, IsLoading = true };
-        await TurnAsync();
+        await RunOnceAsync();
 
         _clock.Advance(120_000);
 
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
     }
 
     [Test]
@@ -159,21 +159,21 @@ internal sealed class NodeFinderTests
     {
         var other = _other!;
         _other = other with { IsUp = false };
-        await TurnAsync();
+        await RunOnceAsync();
         _clock.Advance(29_000);
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
         _clock.Advance(1_000);
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
         _other = other;
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
         Assert.That(_log.Tasks.Alerts.Incidents.Single().Detail, Is.Empty);
 
         _other = other with { IsUp = false };
-        await TurnAsync();
+        await RunOnceAsync();
         _clock.Advance(30_000);
-        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        Assert.That(await RunOnceAsync(), Has.Length.EqualTo(1));
         _other = null;
-        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(await RunOnceAsync(), Is.Empty);
         Assert.That(_log.Tasks.Alerts.Incidents.Single().Detail, Is.EqualTo("is no longer a member"));
     }
 
@@ -182,36 +182,36 @@ internal sealed class NodeFinderTests
     {
         _other = _other! with { IsUp = false };
         _log.AssignAll(new OwnerSession(new NodeId(3), 33));
-        await TurnAsync();
+        await RunOnceAsync();
         _clock.Advance(30_000);
         _log.AssignAll(Self);
 
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
     }
 
     [Test]
     public async Task The_silence_of_a_member_counts_from_before_this_node_started()
     {
         _other = _other! with { IsUp = false, LastRenewal = _clock.GetUtcNow().AddMinutes(-1) };
-        Assert.That(await TurnAsync(), Is.Empty, "it may be starting too");
+        Assert.That(await RunOnceAsync(), Is.Empty, "it may be starting too");
         _clock.Advance(10_000);
 
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
     }
 
     [Test]
     public async Task Where_the_last_address_was_taken_out_nothing_waits_to_be_told()
     {
         _own = _own.WithFreeDisk(5);
-        await TurnAsync();
+        await RunOnceAsync();
         _own = _own.WithFreeDisk(50);
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That(_log.Tasks.Alerts.Incidents, Has.Count.EqualTo(1), "over, and not told");
 
-        await _watchOfNobody.TurnAsync();
+        await _watchOfNobody.RunOnceAsync();
         Assert.That(_log.Tasks.Alerts.Addresses, Is.Not.Empty, "another node may have it");
         _clock.Advance((long)AddressWatch.ForgetsAfter.TotalMilliseconds);
-        await _watchOfNobody.TurnAsync();
+        await _watchOfNobody.RunOnceAsync();
 
         Assert.That(_log.Tasks.Alerts.Incidents, Is.Empty);
         Assert.That(_log.Tasks.Alerts.Addresses, Is.Empty);
@@ -263,22 +263,22 @@ internal sealed class NodeFinderTests
         if (wasDown)
         {
             _other = down;
-            await TurnAsync();
+            await RunOnceAsync();
             _clock.Advance((long)SilenceWatch.GoneAfter.TotalMilliseconds);
-            Assert.That(await TurnAsync(), Is.EqualTo(["member_gone b:1: "]));
+            Assert.That(await RunOnceAsync(), Is.EqualTo(["member_gone b:1: "]));
         }
 
         _log.Apply(TaskCommands.EncodeAlert(new() { NodeId = Self.Node.Value, Configured = { Address.Hash } }));
         var notificationsBefore = _log.Tasks.Alerts.News;
         _other = down with { IsReached = true, HoldsLostChanges = true };
-        await TurnAsync();
+        await RunOnceAsync();
         string[] expected = ["member_gone b:1: it may hold changes that the cluster has lost"];
-        Assert.That(await TurnAsync(), Is.EqualTo(expected));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(expected));
 
         _other = down;
-        await TurnAsync();
+        await RunOnceAsync();
         _clock.Advance(60_000);
-        Assert.That(await TurnAsync(), Is.EqualTo(expected));
+        Assert.That(await RunOnceAsync(), Is.EqualTo(expected));
         Assert.That(_log.Tasks.Alerts.News - notificationsBefore, Is.EqualTo(1));
     }
 
@@ -287,16 +287,16 @@ internal sealed class NodeFinderTests
         for (var second = 0; second < 20; second++)
         {
             _clock.Advance(1000);
-            await TurnAsync();
+            await RunOnceAsync();
         }
     }
 
     /// <summary>What goes on after a look.</summary>
-    private async Task<string[]> TurnAsync(long overdueMs = 0)
+    private async Task<string[]> RunOnceAsync(long overdueMs = 0)
     {
-        _silences.Turn([new(Self.Node, IsUp: true), .. _other is null ? [] : new[] { _other }], _cluster.IsUpToDate);
+        _silences.RunOnce([new(Self.Node, IsUp: true), .. _other is null ? [] : new[] { _other }], _cluster.IsUpToDate);
         if (_cluster.IsUpToDate)
-            _lateness.Turn(overdueMs, lateAtStartMs: 0, mayReportOutage: false);
+            _lateness.RunOnce(overdueMs, lateAtStartMs: 0, mayReportOutage: false);
         else
             _lateness.NoteStale();
         var (lateMs, isUnknown) = _lateness.Verdict;
@@ -308,7 +308,7 @@ internal sealed class NodeFinderTests
             SetCluster.Member(_other.Id, "b:1").Showing(shown => shown with { Up = _other.IsUp || _other.IsReached })
                 with { Presence = _silences.Of(_other.Id) },
         ];
-        await _cluster.TurnAsync(_reconciler);
+        await _cluster.RunOnceAsync(_reconciler);
         return
         [
             .. _log.Tasks.Alerts.Incidents.Where(static incident => incident.Closed == 0 && incident.Kind.IsOfNode())

@@ -6,8 +6,8 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Api.Backups;
 
 /// <summary>
-/// Decides when this node writes an automatic backup, and remembers how the last backups went. A turn is one check
-/// whether a backup is due. An attempt lists the store and then writes a backup, on a <see cref="BackupThread"/>.
+/// Decides when this node writes an automatic backup, and remembers how the last backups went. An iteration is one
+/// check whether a backup is due. An attempt lists the store and then writes a backup, on a <see cref="BackupThread"/>.
 /// </summary>
 /// <param name="open">Opens this node's backups. Called when the node knows its cluster.</param>
 /// <param name="isUpToDate">While this is false, a backup that is due waits.</param>
@@ -18,9 +18,10 @@ internal sealed class BackupLoop(
     public static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How many turns there are in the interval of <see cref="RunAsync"/>. A backup is late by at most one turn.
+    /// How many iterations there are in the interval of <see cref="RunAsync"/>. A backup is late by at most one
+    /// iteration.
     /// </summary>
-    private const int TurnsInInterval = 4;
+    private const int IterationsInInterval = 4;
 
     private const int MaxErrorBytes = 300;
 
@@ -52,8 +53,8 @@ internal sealed class BackupLoop(
 
     public async Task RunAsync(TimeSpan interval, CancellationToken stopping)
     {
-        await new TurnGuard("Writing backups", _time, logger)
-            .RepeatAsync(() => TurnAsync(stopping), interval / TurnsInInterval, stopping);
+        await new IterationGuard("Writing backups", _time, logger)
+            .RepeatAsync(() => RunOnceAsync(stopping), interval / IterationsInInterval, stopping);
         await _attempt.WaitAsync(MaxStopTime, _time, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (_attempt.IsCompleted)
@@ -61,7 +62,7 @@ internal sealed class BackupLoop(
     }
 
     /// <summary>Writes a backup if one is due. Call this from one thread at a time.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
         var hasFirstTask = _waitsForTasks && state.Tasks.Counters.Tasks > 0;
         var late = _time.GetElapsedTime(_waitStart) - _wait;
@@ -76,7 +77,8 @@ internal sealed class BackupLoop(
         using var deadline = new BackupDeadline(_time, stopping);
         try
         {
-            // An earlier attempt that hangs in the store still owns the fields, so this turn waits for it or fails.
+            // An earlier attempt that hangs in the store still owns the fields, so this iteration waits for it or
+            // fails.
             await Task.WhenAny(_attempt).WaitAsync(deadline.Token);
 
             // This wait applies if the attempt fails before it has set another wait.

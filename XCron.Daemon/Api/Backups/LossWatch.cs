@@ -76,7 +76,7 @@ internal sealed class LossWatch(
     ];
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
         var isUrgent = Lost.Length > 0 || _lastSearch is { HasFailed: true };
         var interval = isUrgent ? ShortInterval : UsualInterval;

@@ -46,7 +46,7 @@ internal sealed class EventFeed(
 
     private const int InitialBytes = 4096;
 
-    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Iteration = TimeSpan.FromMilliseconds(500);
     private static readonly byte[] Reset = ResetWith(waitSeconds: 0);
     private static readonly byte[] Alive = "event: alive\ndata: {}\n\n"u8.ToArray();
 
@@ -90,7 +90,7 @@ internal sealed class EventFeed(
             NotePrefixes();
             _hasNewReader = true;
             if (!_hasReaders)
-                _turning = TurnAsync(_turning);
+                _turning = RunOnceAsync(_turning);
             _hasReaders = true;
             return reader.Messages.Reader;
         }
@@ -172,7 +172,9 @@ internal sealed class EventFeed(
     private void NotePrefixes() =>
         _prefixes = [.. _readers.Select(static reader => reader.Prefix).OfType<NamePrefix>().Distinct()];
 
-    /// <summary>Counts the record's bytes even if they exceed the limit, so that the turn ends with a reset.</summary>
+    /// <summary>
+    /// Counts the record's bytes even if they exceed the limit, so that the iteration ends with a reset.
+    /// </summary>
     private bool TryCountBytes(TaskRecord? record)
     {
         _gatheredBytes += record?.EstimateBytes() ?? 0;
@@ -182,14 +184,14 @@ internal sealed class EventFeed(
     /// <summary>
     /// Runs as long as there are readers. It first waits until the loop of earlier readers has ended.
     /// </summary>
-    private async Task TurnAsync(Task earlierLoop)
+    private async Task RunOnceAsync(Task earlierLoop)
     {
         // The caller holds the lock, so the loop must not continue on its stack.
         await earlierLoop.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
             var lastSummary = "";
-            for (var turn = 0L; TakeChanges() is { } changes; turn++)
+            for (var iteration = 0L; TakeChanges() is { } changes; iteration++)
             {
                 var common = new ArrayBufferWriter<byte>(InitialBytes);
                 var cluster = clusterView.Read();
@@ -204,11 +206,11 @@ internal sealed class EventFeed(
 
                 // Once a second, each reader gets an event that shows that the stream is alive. It is "stats", or
                 // "alive" for a key with a prefix, which may not see the stats.
-                var isHeartbeatDue = turn % 2 == 0;
+                var isHeartbeatDue = iteration % 2 == 0;
                 if (isHeartbeatDue)
                     Write(common, "stats", readStats());
                 SendEach(changes, common.WrittenSpan, isHeartbeatDue ? Alive : []);
-                await Task.Delay(Turn, state.Time);
+                await Task.Delay(Iteration, state.Time);
             }
         }
         catch (Exception exception)
@@ -237,7 +239,7 @@ internal sealed class EventFeed(
     }
 
     /// <summary>Readers with the same prefix and without a filter get the same bytes.</summary>
-    /// <param name="changes">The changes of this turn.</param>
+    /// <param name="changes">The changes of this iteration.</param>
     /// <param name="common">The events about the whole cluster.</param>
     /// <param name="alive">What readers with a prefix get instead of the common events.</param>
     private void SendEach(Changes changes, ReadOnlySpan<byte> common, ReadOnlySpan<byte> alive)
@@ -343,7 +345,7 @@ internal sealed class EventFeed(
     }
 
     /// <summary>
-    /// What one turn has collected. A null in Tasks is a deleted task. ReleasedNames has the tasks that had a name
+    /// What one iteration has collected. A null in Tasks is a deleted task. ReleasedNames has the tasks that had a name
     /// under a reader's prefix, and were deleted or renamed. IsCut means that a limit was reached, so changes may be
     /// missing.
     /// </summary>

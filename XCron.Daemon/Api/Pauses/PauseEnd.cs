@@ -28,7 +28,7 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     /// <exception cref="InvalidDataException">This machine does not have the time zone of a task.</exception>
-    public async Task TurnAsync()
+    public async Task RunOnceAsync()
     {
         var nowMs = state.NowMs;
 

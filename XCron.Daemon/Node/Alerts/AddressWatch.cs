@@ -20,7 +20,7 @@ internal sealed class AddressWatch(
     private long? _unlistedSince;
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
-    public async Task TurnAsync()
+    public async Task RunOnceAsync()
     {
         if (!isMember(self.Node))
             return;
@@ -29,7 +29,7 @@ internal sealed class AddressWatch(
         var listed = state.Routes.ToLookup(static route => new NodeId(route.NodeId), static route => route.Address);
         var own = options.To.Select(static to => to.Hash).ToHashSet();
         if (options.HeartbeatUrl.Length > 0)
-            own.Add(AlertTurns.Heartbeat);
+            own.Add(AlertFailover.Heartbeat);
 
         // A record with a node and no address replaces the list of that node. Below, an empty list clears that of a
         // removed node.

@@ -75,7 +75,7 @@ internal sealed class AlertLoop
 
     /// <summary>
     /// Takes the reloadable settings. A removed address gets no further message, and the notifier of a new one starts
-    /// within a turn.
+    /// within an iteration.
     /// </summary>
     public void Reload(AlertOptions newer)
     {
@@ -89,12 +89,12 @@ internal sealed class AlertLoop
 
     /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
-        Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
-        Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
-        Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
+        Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.RunOnceAsync), interval, stopping),
+        Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.RunOnceAsync(stopping)), interval, stopping),
+        Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.RunOnceAsync), interval, stopping),
         Guard("Sending deferred mails").RepeatAsync(
-            () => _deferredMails.TurnAsync(Addresses.Select(static to => to.Url), stopping), interval, stopping),
-        Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
+            () => _deferredMails.RunOnceAsync(Addresses.Select(static to => to.Url), stopping), interval, stopping),
+        Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.RunOnceAsync(stopping), interval, stopping),
         RunNotifiersAsync(interval, stopping));
 
     /// <summary>Sends a test message from this node, without retries.</summary>
@@ -137,7 +137,7 @@ internal sealed class AlertLoop
                 var notifier = _notifierOf(to);
                 var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
                 var stop = ending.Token;
-                var loop = Guard("Sending alerts").RepeatAsync(() => notifier.TurnAsync(stop), interval, stop);
+                var loop = Guard("Sending alerts").RepeatAsync(() => notifier.RunOnceAsync(stop), interval, stop);
                 running[to] = (ending, loop);
             }
         }
@@ -184,7 +184,7 @@ internal sealed class AlertLoop
     /// </summary>
     private Func<Task> IfUpToDate(Func<Task> turn) => () => _cluster.IsUpToDate ? turn() : Task.CompletedTask;
 
-    private TurnGuard Guard(string job) => new(job, _time, _logger);
+    private IterationGuard Guard(string job) => new(job, _time, _logger);
 }
 
 /// <summary>The log messages of alerts. Event ids 3100 to 3199.</summary>

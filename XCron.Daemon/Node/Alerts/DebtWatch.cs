@@ -25,7 +25,7 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
     private readonly ScheduleCache _schedules = new();
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
         if (tasks.Ownership.Of(Notifier.Shard) != self)
             return;
@@ -42,8 +42,8 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
 
     /// <summary>
     /// Proposes a command for as many of the tasks as fit, and again at once if one has changed since it was read.
-    /// Waiting for the next turn is not enough: a worker that reports each second could change its task at the same
-    /// moment of every turn.
+    /// Waiting for the next iteration is not enough: a worker that reports each second could change its task at the
+    /// same moment of every iteration.
     /// </summary>
     /// <returns>How many tasks the last command has covered, even if one had changed. 0 if it has failed.</returns>
     private async Task<int> WatchFirstAsync(TaskId[] ids)

@@ -20,7 +20,7 @@ internal sealed class DeferredMails(Func<Notice, CancellationToken, Task<Callbac
     public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken stopping) => SendAsync(notice, 0, stopping);
 
     /// <summary>Sends at most one mail. It drops a mail whose address is no longer listed.</summary>
-    public async Task TurnAsync(IEnumerable<Uri> listed, CancellationToken stopping)
+    public async Task RunOnceAsync(IEnumerable<Uri> listed, CancellationToken stopping)
     {
         // Take the oldest mail when its pause is over, and send it. If that fails, it waits again.
         if (_waiting.TryPeek(out var next) && time.GetElapsedTime(next.Since) >= Pause && _waiting.TryDequeue(out next)

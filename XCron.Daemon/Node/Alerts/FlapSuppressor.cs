@@ -103,7 +103,7 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
             return;
 
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == address && sent.Error == "")?.SentMs ?? 0;
-        var doesAddressWork = AlertTurns.LastFailure(address, state) is null;
+        var doesAddressWork = AlertFailover.LastFailure(address, state) is null;
         var failedRepeatedly = tasks.Failures.Read().CountBy(static run => run.TaskId)
             .Where(static failures => failures.Value >= FlapDetector.BeginningsToFlap)
             .Select(failures => tasks.Find(new TaskId(failures.Key)));

@@ -32,7 +32,7 @@ internal sealed class Heartbeat(
     private bool _isFailing;
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
         // A new URL is requested at once.
         if (options.HeartbeatUrl != _url)
@@ -42,7 +42,7 @@ internal sealed class Heartbeat(
             _isFailing = false;
         }
 
-        if (_url.Length == 0 || Notifier.SenderOf(AlertTurns.Heartbeat, tasks) != self)
+        if (_url.Length == 0 || Notifier.SenderOf(AlertFailover.Heartbeat, tasks) != self)
         {
             // A node that gets the turn sends at once, unless its own last request has failed. A failure passes the
             // turn on, so if all nodes fail, they would otherwise send in a circle without a wait.
@@ -77,10 +77,10 @@ internal sealed class Heartbeat(
         _isFailing = !answer.IsOk;
 
         // Only a failure, which passes the turn on, and the first success after it are written to the Raft log.
-        if (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null)
+        if (_isFailing || AlertFailover.LastFailure(AlertFailover.Heartbeat, tasks.Alerts) is not null)
         {
             await replica.ProposeAsync(TaskCommands.EncodeAlert(
-                new RecordAlert { Address = AlertTurns.Heartbeat, NodeId = self.Node.Value, Error = error }));
+                new RecordAlert { Address = AlertFailover.Heartbeat, NodeId = self.Node.Value, Error = error }));
         }
     }
 }

@@ -71,10 +71,10 @@ internal sealed class Notifier(
 
     /// <summary>The session that now sends the messages for an address.</summary>
     public static OwnerSession SenderOf(ulong address, ITaskReader tasks) =>
-        AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership);
+        AlertFailover.SenderOf(address, tasks.Alerts, tasks.Ownership);
 
     /// <summary>Sends a message if necessary. Call this about once a second, from one thread at a time.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
         // Record this even if another node now sends the messages, because that node relies on the log.
         if (_unrecorded is not null)
@@ -84,8 +84,8 @@ internal sealed class Notifier(
         }
 
         var state = tasks.Alerts;
-        var failure = AlertTurns.LastFailure(to.Hash, state);
-        if (AlertTurns.SenderOf(to.Hash, state, tasks.Ownership) != self)
+        var failure = AlertFailover.LastFailure(to.Hash, state);
+        if (AlertFailover.SenderOf(to.Hash, state, tasks.Ownership) != self)
         {
             _isSender = false;
             _pendingSince = null;

@@ -43,21 +43,21 @@ internal sealed class OutageWatch(ITaskReader tasks, IClusterHealth cluster, Tas
     // MayReport reads it.
     private volatile FrozenTasks? _afterGap;
 
-    // The applier puts a gap here, with the tasks as they were at its end. The turn takes it.
+    // The applier puts a gap here, with the tasks as they were at its end. The iteration takes it.
     private Gap? _gap;
 
-    // Written by the turn, read by the reconciler: counted, and not in the log yet.
+    // Written by the iteration, read by the reconciler: counted, and not in the log yet.
     private volatile Finding? _unreported;
 
-    // Only for the turn: writes have failed for long enough, and the turn saw that last at this timestamp.
+    // Only for the iteration: writes have failed for long enough, and the iteration saw that last at this timestamp.
     private (Finding Outage, long Seen)? _failing;
 
-    // Written by the turn, read by MayReport: whether the turn has something that may become a report.
+    // Written by the iteration, read by MayReport: whether the iteration has something that may become a report.
     private volatile bool _isWorking;
 
     public required NodeId Self { get; init; }
 
-    /// <summary>The time between two turns.</summary>
+    /// <summary>The time between two iterations.</summary>
     public required TimeSpan Interval { get; init; }
 
     /// <summary>
@@ -125,7 +125,7 @@ internal sealed class OutageWatch(ITaskReader tasks, IClusterHealth cluster, Tas
     }
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
-    public Task TurnAsync()
+    public Task RunOnceAsync()
     {
         if (settled.IsCompleted && Volatile.Read(ref _gap) is not null)
         {

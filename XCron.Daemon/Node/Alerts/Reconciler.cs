@@ -64,7 +64,7 @@ internal sealed class Reconciler
 
     /// <summary>Call this every few seconds. A report that fails is repeated by the next call.</summary>
     /// <param name="isUpToDate">Asked again before each report, because the one before it can have taken long.</param>
-    public async Task TurnAsync(ClusterFigures cluster, Func<bool> isUpToDate)
+    public async Task RunOnceAsync(ClusterFigures cluster, Func<bool> isUpToDate)
     {
         if (UnreportedOutage() is { } outage)
             await ProposeAsync(new(StoredFindings.KeyOf(outage, share: ""), Step.Begin, outage));

@@ -22,7 +22,7 @@ internal sealed class Reminders(
     private Dictionary<long, long> _reportedCounts = [];
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
-    public async Task TurnAsync()
+    public async Task RunOnceAsync()
     {
         if (options.To.All(to => Notifier.SenderOf(to.Hash, tasks) != self))
             return;

@@ -327,20 +327,22 @@ internal sealed class CallbackConnector(
         private int _isClosed;
 
         // Null except during the handshake. Awaiting it waits for a turn, so that handshakes do not use all cores.
-        private HandshakeTurns? _turns;
+        private HandshakeLimiter? _handshakes;
 
         public IPAddress Address => address;
 
         public async Task<Stream> SecureAsync(CallbackTls tls, DnsEndPoint service, CancellationToken cancellationToken)
         {
-            await (_turns = HandshakeTurns.Of(service));
+            await (_handshakes = HandshakeLimiter.Of(service));
             var secured = await tls.SecureAsync(this, service.Host, cancellationToken);
-            _turns = null;
+            _handshakes = null;
             return secured;
         }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _turns is null ? base.ReadAsync(buffer, cancellationToken) : ReadInTurnAsync(buffer, cancellationToken);
+            _handshakes is null
+                ? base.ReadAsync(buffer, cancellationToken)
+                : ReadInTurnAsync(buffer, cancellationToken);
 
         protected override void Dispose(bool disposing)
         {
@@ -357,7 +359,7 @@ internal sealed class CallbackConnector(
             var keepsTurn = reading.IsCompleted;
             var read = await reading;
             if (!keepsTurn)
-                await _turns!;
+                await _handshakes!;
             return read;
         }
     }

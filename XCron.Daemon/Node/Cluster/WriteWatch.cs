@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Cluster;
 /// that succeed do not hide creates or claims that fail. In each interval, it <em>follows</em> only the first proposal
 /// of each urgency: it awaits the outcome and counts it. So all others allocate nothing. Thread-safe.
 /// </summary>
-/// <param name="interval">The time between two turns.</param>
+/// <param name="interval">The time between two iterations.</param>
 /// <param name="requestTimeout">How long a proposal waits for its outcome.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class WriteWatch(
@@ -25,10 +25,10 @@ internal sealed class WriteWatch(
     private readonly WriteTally[] _tallies =
         Array.ConvertAll(Enum.GetValues<ProposalUrgency>(), _ => new WriteTally(interval, requestTimeout));
 
-    // A bit for each urgency whose next proposal is followed. The turn sets the bits, and proposals clear them.
+    // A bit for each urgency whose next proposal is followed. The iteration sets the bits, and proposals clear them.
     private int _wanted = AllUrgencies;
 
-    // Set by each outcome that is a failure, and cleared by the turn.
+    // Set by each outcome that is a failure, and cleared by the iteration.
     private volatile bool _hasFailed;
 
     private TimeSpan Now => time.GetElapsedTime(_origin);
@@ -59,7 +59,7 @@ internal sealed class WriteWatch(
     }
 
     /// <summary>Call this once in each interval, from one thread at a time.</summary>
-    public async Task TurnAsync()
+    public async Task RunOnceAsync()
     {
         Volatile.Write(ref _wanted, AllUrgencies);
         if (!_hasFailed)

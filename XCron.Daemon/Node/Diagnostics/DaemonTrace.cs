@@ -44,7 +44,7 @@ internal static partial class DaemonTrace
     public static partial void NodeFailed(this ILogger logger, Exception exception);
 
     [LoggerMessage(172, LogLevel.Error, "{Job} failed because of a bug in xcron. The node keeps trying")]
-    public static partial void TurnFailed(this ILogger logger, string job, Exception exception);
+    public static partial void IterationFailed(this ILogger logger, string job, Exception exception);
 
     [LoggerMessage(111, LogLevel.Warning,
         "Traces, metrics or logs could not be sent to the OpenTelemetry collector: {Reason}")]

@@ -182,7 +182,7 @@ internal sealed class MachineSampler : IAsyncDisposable
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
-        var guard = new TurnGuard("Reading the figures of the machine", _time, _logger);
+        var guard = new IterationGuard("Reading the figures of the machine", _time, _logger);
         try
         {
             while (true)

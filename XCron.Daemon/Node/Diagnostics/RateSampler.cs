@@ -69,7 +69,7 @@ internal sealed class RateSampler(
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
-        var guard = new TurnGuard("Measuring the rates", time, logger);
+        var guard = new IterationGuard("Measuring the rates", time, logger);
         try
         {
             while (true)

@@ -6,12 +6,12 @@ namespace XCron.Daemon.Node.Firing;
 /// <param name="AttemptsWaiting">Claimed attempts that are waiting for a slot.</param>
 /// <param name="AttemptsInFlight">Attempts on their way.</param>
 /// <param name="ResultsWaiting">Results not yet recorded.</param>
-/// <param name="LastTurnTimestamp">The timestamp of the last turn of the timing loop, which runs at least once a
-/// second.</param>
+/// <param name="LastIterationTimestamp">The timestamp of the last iteration of the timing loop, which runs at least
+/// once a second.</param>
 internal readonly record struct FiringFigures(
     int Armed,
     int Overdue,
     int AttemptsWaiting,
     int AttemptsInFlight,
     int ResultsWaiting,
-    long LastTurnTimestamp);
+    long LastIterationTimestamp);

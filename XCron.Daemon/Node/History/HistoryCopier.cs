@@ -13,13 +13,14 @@ internal sealed class HistoryCopier(
     HistoryWriter writer, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
     PeerOptions peer, TimeProvider time)
 {
-    /// <summary>If no node has the rows of a gap, one may get them later. They are asked again after so many turns.
+    /// <summary>If no node has the rows of a gap, one may get them later. They are asked again after so many
+    /// iterations.
     /// </summary>
-    private const int TurnsBetweenTries = 60;
+    private const int IterationsBetweenTries = 60;
 
-    // The gaps of which every other node has said that it has nothing. Replaced by each turn, read by status.
+    // The gaps of which every other node has said that it has nothing. Replaced by each iteration, read by status.
     private volatile HashSet<Gap> _unavailable = [];
-    private int _turns;
+    private int _iterations;
 
     /// <summary>
     /// Whether another node may have rows that this one lacks. The files show the gap that a snapshot has left only
@@ -30,10 +31,10 @@ internal sealed class HistoryCopier(
             || writer.Wanted.Any(gap => !_unavailable.Contains(gap)));
 
     /// <summary>Copies until no node gives more. Call this from one thread at a time.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    public async Task RunOnceAsync(CancellationToken stopping)
     {
-        // The unavailable gaps count as tried, except in the turns that ask for them again.
-        HashSet<Gap> tried = ++_turns % TurnsBetweenTries == 0 ? [] : [.. _unavailable];
+        // The unavailable gaps count as tried, except in the iterations that ask for them again.
+        HashSet<Gap> tried = ++_iterations % IterationsBetweenTries == 0 ? [] : [.. _unavailable];
         HashSet<NodeId> silent = [];
         while (writer.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
         {
@@ -113,7 +114,7 @@ internal sealed class HistoryCopier(
     }
 
     /// <summary>Returns the first piece of the gap that a node has and that is not too old to keep, or null.</summary>
-    /// <param name="silent">Gets the nodes that cannot answer now. They are not asked again in this turn.</param>
+    /// <param name="silent">Gets the nodes that cannot answer now. They are not asked again in this iteration.</param>
     private async Task<HistoryPiece?> FindAsync(Gap gap, HashSet<NodeId> silent, CancellationToken stopping)
     {
         var request = new CopyRequest

@@ -71,13 +71,13 @@ internal sealed class HistoryWriter(
     {
         while (!stopping.IsCancellationRequested)
         {
-            await TurnAsync(stopping);
+            await RunOnceAsync(stopping);
             var pause = Task.Delay(interval, time, stopping);
             await Task.WhenAny(pause, _error is null ? Recorder.Filled : pause);
         }
     }
 
-    public Task TurnAsync(CancellationToken stopping) => UseAsync(
+    public Task RunOnceAsync(CancellationToken stopping) => UseAsync(
         shelf =>
         {
             // This makes room, so it comes first.
@@ -178,7 +178,7 @@ internal sealed class HistoryWriter(
         }
 
         // Write the pieces that wait before closing a new one. If writes fail, the first call throws. Otherwise each
-        // failed turn would add a small piece, and only so many pieces can wait.
+        // failed iteration would add a small piece, and only so many pieces can wait.
         WriteWaiting(Recorder.Applied.Until);
         WriteWaiting(Recorder.Close());
         Volatile.Write(ref _writtenAt, time.GetTimestamp());
@@ -236,7 +236,7 @@ internal sealed class HistoryWriter(
             if (failure is IOException or UnauthorizedAccessException)
                 logger.HistoryFailing(failure.Message);
             else
-                logger.TurnFailed("Writing the history", failure);
+                logger.IterationFailed("Writing the history", failure);
         }
 
         return _error is null;

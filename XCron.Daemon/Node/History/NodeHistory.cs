@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.History;
 /// <summary>Connects the parts of the history of one node.</summary>
 internal sealed class NodeHistory
 {
-    private readonly TurnGuard _copying;
+    private readonly IterationGuard _copying;
     private readonly TimeSpan _interval;
 
     public NodeHistory(
@@ -19,7 +19,7 @@ internal sealed class NodeHistory
         Writer = new(store, options, self, () => raft.Status?.Membership.ClusterId, interval, time, logger);
         Reader = new(Writer, interval, time);
         Copier = new(Writer, Reader, Others, dialer, peer, time);
-        _copying = new TurnGuard("Copying the history", time, logger);
+        _copying = new IterationGuard("Copying the history", time, logger);
         _interval = interval;
 
         // Other nodes ask for the status of this one before it has started.
@@ -36,5 +36,5 @@ internal sealed class NodeHistory
     public Finding? FindTrouble() => Writer.FindTrouble(Copier.IsCopying);
 
     public Task[] Start(CancellationToken stopping) =>
-        [Writer.RunAsync(stopping), _copying.RepeatAsync(() => Copier.TurnAsync(stopping), _interval, stopping)];
+        [Writer.RunAsync(stopping), _copying.RepeatAsync(() => Copier.RunOnceAsync(stopping), _interval, stopping)];
 }

@@ -63,7 +63,7 @@ internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
     private long QuarterMs => (long)lateAfter().TotalMilliseconds / 4;
 
     /// <summary>Call this about once a second.</summary>
-    public Task TurnAsync(bool followsLog)
+    public Task RunOnceAsync(bool followsLog)
     {
         var nowMs = NowMs;
         var quarterMs = QuarterMs;

@@ -23,7 +23,7 @@ internal static class ClusterFinder
     ];
 
     public static IEnumerable<Finding> FindUndeliverable(ProblemScope scope) =>
-        from failed in AlertTurns.Undeliverable(scope.Tasks.Alerts, scope.Tasks.Ownership)
+        from failed in AlertFailover.Undeliverable(scope.Tasks.Alerts, scope.Tasks.Ownership)
         select AlertsUndeliverable.About(scope.NameOfAddress(failed.Address), failed.Error);
 
     /// <summary>An outage is over when it is noticed, so its incident is the only record of it.</summary>

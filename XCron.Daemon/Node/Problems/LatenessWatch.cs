@@ -26,7 +26,7 @@ internal sealed class LatenessWatch(ITaskReader tasks, UnsentRuns unsent, Func<T
     // The part of that which no outage explains, and the timestamp of this verdict.
     private (long LateMs, long Judged) _atStart;
 
-    // Replaced by each turn. Requests and the reconciler read it.
+    // Replaced by each iteration. Requests and the reconciler read it.
     private volatile Lateness _verdict = new(LateMs: 0, IsUnknown: true);
 
     public Lateness Verdict => _verdict;
@@ -38,7 +38,7 @@ internal sealed class LatenessWatch(ITaskReader tasks, UnsentRuns unsent, Func<T
     /// <param name="overdueMs">How long the oldest unsent run has been due.</param>
     /// <param name="lateAtStartMs">How late an outage has made the runs that were claimed since the last call.</param>
     /// <param name="mayReportOutage">Whether this node has noticed an outage that is not in the state yet.</param>
-    public void Turn(long overdueMs, long lateAtStartMs, bool mayReportOutage)
+    public void RunOnce(long overdueMs, long lateAtStartMs, bool mayReportOutage)
     {
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var ownership = tasks.Ownership;

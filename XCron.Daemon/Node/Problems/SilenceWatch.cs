@@ -22,7 +22,7 @@ internal sealed class SilenceWatch(NodeId self, TimeProvider time)
     // Since when this node has followed the log without a break, counted from the origin. Null while it does not.
     private TimeSpan? _watchedSince;
 
-    // Replaced by each turn. Requests and the reconciler read it.
+    // Replaced by each iteration. Requests and the reconciler read it.
     private volatile Dictionary<NodeId, Presence> _verdicts = [];
 
     /// <summary>Thread-safe.</summary>
@@ -30,7 +30,7 @@ internal sealed class SilenceWatch(NodeId self, TimeProvider time)
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     /// <param name="isUpToDate">To a node that does not follow the log, all others seem silent.</param>
-    public void Turn(IReadOnlyList<MemberHealth> members, bool isUpToDate)
+    public void RunOnce(IReadOnlyList<MemberHealth> members, bool isUpToDate)
     {
         if (!isUpToDate)
         {

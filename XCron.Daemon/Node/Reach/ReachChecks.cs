@@ -63,7 +63,7 @@ internal sealed class ReachChecks(
         {
             while (true)
             {
-                await TurnAsync(stopping);
+                await RunOnceAsync(stopping);
                 if (_checks.Count == 0)
                     await handover.Suspects.Added.WaitAsync(stopping);
                 else
@@ -76,7 +76,7 @@ internal sealed class ReachChecks(
         }
     }
 
-    private async Task TurnAsync(CancellationToken stopping)
+    private async Task RunOnceAsync(CancellationToken stopping)
     {
         foreach (var (service, check) in _checks.Where(static pair => pair.Value.IsCompleted).ToArray())
         {

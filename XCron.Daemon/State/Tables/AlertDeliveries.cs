@@ -47,11 +47,11 @@ internal sealed class AlertDeliveries
         // sends. Commands from before the cluster version 0.5 have no node id.
         if (_received.Count == 0 && alert.NodeId != 0)
         {
-            foreach (var first in alert.Configured.Where(static address => address != AlertTurns.Heartbeat))
+            foreach (var first in alert.Configured.Where(static address => address != AlertFailover.Heartbeat))
                 _received[first] = 0;
         }
 
-        if (alert.Error.Length == 0 && alert.Address != AlertTurns.Heartbeat)
+        if (alert.Error.Length == 0 && alert.Address != AlertFailover.Heartbeat)
             _received[alert.Address] = Math.Max(alert.Told, _received.GetValueOrDefault(alert.Address));
         UpdateAddresses(alert);
         if (alert.SentMs != 0)
@@ -71,7 +71,7 @@ internal sealed class AlertDeliveries
         {
             // A node speaks only for itself. After an upgrade, others may not have listed their addresses yet.
             mayBeGone = _routes.Select(static route => route.Address).Append(alert.Address);
-            _routes = AlertTurns.Apply(_routes, alert);
+            _routes = AlertFailover.Apply(_routes, alert);
         }
 
         foreach (var gone in mayBeGone.Except(_routes.Select(static route => route.Address)).ToArray())

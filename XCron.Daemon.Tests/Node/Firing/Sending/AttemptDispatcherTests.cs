@@ -66,13 +66,13 @@ internal sealed class AttemptDispatcherTests : IDisposable
         }
 
         _log.AssignAll(Self);
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That((_firing.Dispatcher.Waiting, _sent), Is.EqualTo((3, 0)));
 
         for (var second = 1; second < 20; second++)
         {
             _clock.Advance(1000);
-            await TurnAsync();
+            await RunOnceAsync();
         }
 
         using (Assert.EnterMultipleScope())
@@ -83,10 +83,10 @@ internal sealed class AttemptDispatcherTests : IDisposable
         }
 
         _clock.Advance(HourMs - 20_000);
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That(_sent, Is.Zero, "a second is left");
         _clock.Advance(1000);
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That((_firing.Dispatcher.Waiting, _sent), Is.EqualTo((0, 3)));
     }
 
@@ -96,13 +96,13 @@ internal sealed class AttemptDispatcherTests : IDisposable
         _log.AssignAll(Self);
         _log.Create(1, Start, Sample.OneShot());
         _shortages = 1000;
-        await TurnAsync();
+        await RunOnceAsync();
         Assert.That((_firing.Dispatcher.Waiting, _sent), Is.EqualTo((1, 0)));
 
         for (var second = 0; second < 1000; second++)
         {
             _clock.Advance(1000);
-            await TurnAsync();
+            await RunOnceAsync();
         }
 
         var last = _log.Tasks.Find(new TaskId(1))!.LastRun!;
@@ -139,7 +139,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
         _log.AssignAll(Self);
         _log.Apply(StateFixture.PutCommand(1, damaged, Start));
 
-        await TurnAsync();
+        await RunOnceAsync();
 
         var record = _log.Tasks.Find(new TaskId(1))!;
         Assert.That(record.Phase, Is.EqualTo(TaskPhase.Failed));
@@ -160,7 +160,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
         _firing.Dispatcher.RunOnce();
     }
 
-    private async Task TurnAsync()
+    private async Task RunOnceAsync()
     {
         await ClaimAsync();
         while (_started.TryDequeue(out var work))

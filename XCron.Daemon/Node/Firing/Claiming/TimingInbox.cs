@@ -16,8 +16,8 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
     private const int MaxTasks = 65_536;
 
     /// <summary>
-    /// After this many changed tasks, the loop wakes up even if none of them is due soon, so that no turn has too much
-    /// to do. Records that wait here for long would also have to be moved by the garbage collector.
+    /// After this many changed tasks, the loop wakes up even if none of them is due soon, so that no iteration has too
+    /// much to do. Records that wait here for long would also have to be moved by the garbage collector.
     /// </summary>
     private const int ManyTasks = 256;
 

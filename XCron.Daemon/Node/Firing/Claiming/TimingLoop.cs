@@ -64,7 +64,7 @@ internal sealed class TimingLoop(
     private int _waitingCount;
     private long _oldestOverdueMs;
     private int _replacedDone;
-    private long _lastTurn = time.GetTimestamp();
+    private long _lastIteration = time.GetTimestamp();
     private long _lastOldestSearch = time.GetTimestamp();
     private long _lastReport = time.GetTimestamp();
 
@@ -103,7 +103,7 @@ internal sealed class TimingLoop(
     public int ReplacedDone => Volatile.Read(ref _replacedDone);
 
     /// <summary>The end of the last pass, as a timestamp of the TimeProvider.</summary>
-    public long LastTurn => Volatile.Read(ref _lastTurn);
+    public long LastIteration => Volatile.Read(ref _lastIteration);
 
     private TaskAgenda Agenda => field ??= new TaskAgenda(tasks, self, _order, Outage, new Random(Seed), _nowMs);
 
@@ -308,7 +308,7 @@ internal sealed class TimingLoop(
         Volatile.Write(ref _dueSoonCount, Agenda.DueSoonCount);
         load.OverdueTasks = Agenda.OverdueCount;
         Volatile.Write(ref _waitingCount, Agenda.QueuedCount);
-        Volatile.Write(ref _lastTurn, time.GetTimestamp());
+        Volatile.Write(ref _lastIteration, time.GetTimestamp());
 
         // The search for the oldest task visits every ready queue, so it runs only once a second.
         if (Agenda.OverdueCount > 0 && time.GetElapsedTime(_lastOldestSearch).TotalMilliseconds < MaxSleepMs)

@@ -12,8 +12,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 /// <remarks>
 /// No wake-up is lost, because the applier reports a blocking task after it has changed it. So the loop has either seen
-/// that change when it noted the wait, or gets the report in a later turn. A task that no longer waits stays here until
-/// its blocking task changes, which does no harm.
+/// that change when it noted the wait, or gets the report in a later iteration. A task that no longer waits stays here
+/// until its blocking task changes, which does no harm.
 /// </remarks>
 internal sealed class Waiters
 {

@@ -18,8 +18,8 @@ namespace XCron.Daemon.Node.Firing.Pipeline;
 /// A run goes one way: <see cref="TimingLoop"/> finds it due, <see cref="ClaimBatcher"/> claims it,
 /// <see cref="AttemptDispatcher"/> sends it, and <see cref="ResultBatcher"/> records its result. Claiming learns from
 /// the shared <see cref="FiringLoad"/> how much sending can take. Register this as an observer of the state before
-/// starting it. A simulation calls <see cref="TurnTiming"/> instead of <see cref="StartTiming"/>, and then there is no
-/// thread.
+/// starting it. A simulation calls <see cref="RunTimingOnce"/> instead of <see cref="StartTiming"/>, and then there is
+/// no thread.
 /// </remarks>
 internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDisposable
 {
@@ -145,7 +145,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         Dispatcher.Waiting,
         Dispatcher.InFlight,
         Results.Waiting,
-        Timing.LastTurn);
+        Timing.LastIteration);
 
     /// <summary>The reason why some tasks cannot run on this node, or null.</summary>
     public string? WhyNotAllRun => Timing.Zones.Why();
@@ -228,9 +228,11 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         new Thread(() => RunTiming(ended)) { IsBackground = true, Name = "xcron timing" }.Start();
     }
 
-    /// <summary>One turn of the timing loop. The first one reads all tasks in the shards of this session.</summary>
+    /// <summary>
+    /// One iteration of the timing loop. The first one reads all tasks in the shards of this session.
+    /// </summary>
     /// <returns>How long to sleep, or null if firing is stopping.</returns>
-    public int? TurnTiming()
+    public int? RunTimingOnce()
     {
         if (_stopping.IsCancellationRequested)
             return null;
@@ -388,7 +390,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     {
         try
         {
-            while (TurnTiming() is { } sleepMs)
+            while (RunTimingOnce() is { } sleepMs)
             {
                 if (sleepMs > 0)
                     _timingInbox.Sleep(sleepMs);

@@ -19,7 +19,7 @@ internal sealed class FiringLoad(Endpoints endpoints, TimeProvider time)
 
     public Outages Outages { get; } = new(endpoints.Listener);
 
-    /// <summary>The due tasks that are not claimed yet. The timing loop sets this after each turn.</summary>
+    /// <summary>The due tasks that are not claimed yet. The timing loop sets this after each iteration.</summary>
     public int OverdueTasks
     {
         get => _overdueTasks;

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Tests.Node.Alerts;
 
 /// <summary>Three nodes with one log. Node 1 owns the shard of the watches.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class AlertTurnsTests
+internal sealed class AlertFailoverTests
 {
     private static readonly CallbackAnswer Ok = new() { IsOk = true, HttpStatus = 200 };
     private static readonly CallbackAnswer Refused = new() { IsOk = false, Error = "connection refused" };
@@ -24,7 +24,7 @@ internal sealed class AlertTurnsTests
     };
 
     private readonly ManualClock _clock = new(1_800_000_100_000);
-    private readonly List<(ulong Node, Func<Task> TurnAsync)> _loops = [];
+    private readonly List<(ulong Node, Func<Task> RunOnceAsync)> _loops = [];
     private readonly List<(int Node, int Second)> _sent = [];
     private readonly HashSet<ulong> _members = [1, 2, 3];
     private readonly MemoryLog _log = new();
@@ -32,7 +32,7 @@ internal sealed class AlertTurnsTests
     private int _second;
 
     private IEnumerable<string> Problems =>
-        AlertTurns.Undeliverable(_log.Tasks.Alerts, _log.Tasks.Ownership).Select(static each => each.Error);
+        AlertFailover.Undeliverable(_log.Tasks.Alerts, _log.Tasks.Ownership).Select(static each => each.Error);
 
     [Test]
     public async Task The_next_node_sends_at_once_and_the_one_that_delivers_keeps_the_turn()
@@ -136,13 +136,13 @@ internal sealed class AlertTurnsTests
                 new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock);
             var heartbeat = new Heartbeat(
                 options, tasks, replica, self, new SetCluster(), (_, _) => HearAsync(node), _clock, logger);
-            _loops.Add((node, watch.TurnAsync));
-            _loops.Add((node, new Reminders(tasks, replica, self, options, _clock).TurnAsync));
-            _loops.Add((node, () => heartbeat.TurnAsync(CancellationToken.None)));
+            _loops.Add((node, watch.RunOnceAsync));
+            _loops.Add((node, new Reminders(tasks, replica, self, options, _clock).RunOnceAsync));
+            _loops.Add((node, () => heartbeat.RunOnceAsync(CancellationToken.None)));
             foreach (var to in options.To)
             {
                 var one = new Notifier(to, tasks, replica, self, options, (_, _, _) => HearAsync(node), _clock, logger);
-                _loops.Add((node, () => one.TurnAsync(CancellationToken.None)));
+                _loops.Add((node, () => one.RunOnceAsync(CancellationToken.None)));
             }
         }
     }
@@ -163,7 +163,7 @@ internal sealed class AlertTurnsTests
             _second++;
             _clock.Advance(1000);
             foreach (var loop in _loops)
-                await loop.TurnAsync();
+                await loop.RunOnceAsync();
         }
     }
 }

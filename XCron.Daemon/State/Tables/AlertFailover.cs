@@ -11,7 +11,7 @@ namespace XCron.Daemon.State.Tables;
 /// Example: the nodes A and B have an address, and A sends first. If A fails, its route moves to the end, and B sends.
 /// If B delivers, its route moves to the front, so B also sends the next message.
 /// </remarks>
-internal static class AlertTurns
+internal static class AlertFailover
 {
     /// <summary>Stands for heartbeat_url among the addresses of a node.</summary>
     public const ulong Heartbeat = ulong.MaxValue;

@@ -1,19 +1,19 @@
 namespace XCron.Daemon.Node.Diagnostics;
 
 /// <summary>
-/// Keeps a loop alive whose turns do not depend on each other. A turn that throws is logged, at most once a minute.
-/// Loops that cannot go on after an exception stop the node instead.
+/// Keeps a loop alive whose iterations do not depend on each other. An iteration that throws is logged, at most once a
+/// minute. Loops that cannot go on after an exception stop the node instead.
 /// </summary>
 /// <param name="job">What the loop does, for the log.</param>
-internal sealed class TurnGuard(string job, TimeProvider time, ILogger logger)
+internal sealed class IterationGuard(string job, TimeProvider time, ILogger logger)
 {
     private readonly LogThrottle _throttle = new(time);
 
-    public void Run(Action turn)
+    public void Run(Action iteration)
     {
         try
         {
-            turn();
+            iteration();
         }
         catch (Exception defect)
         {
@@ -21,8 +21,8 @@ internal sealed class TurnGuard(string job, TimeProvider time, ILogger logger)
         }
     }
 
-    /// <summary>Takes a turn after each interval, and returns when it is stopped.</summary>
-    public async Task RepeatAsync(Func<Task> turn, TimeSpan interval, CancellationToken stopping)
+    /// <summary>Runs an iteration after each interval, and returns when it is stopped.</summary>
+    public async Task RepeatAsync(Func<Task> iteration, TimeSpan interval, CancellationToken stopping)
     {
         using var timer = new PeriodicTimer(interval, time);
         while (!stopping.IsCancellationRequested)
@@ -30,7 +30,7 @@ internal sealed class TurnGuard(string job, TimeProvider time, ILogger logger)
             try
             {
                 await timer.WaitForNextTickAsync(stopping);
-                await turn();
+                await iteration();
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
@@ -46,6 +46,6 @@ internal sealed class TurnGuard(string job, TimeProvider time, ILogger logger)
     private void Report(Exception defect)
     {
         if (_throttle.MaySay(job))
-            logger.TurnFailed(job, defect);
+            logger.IterationFailed(job, defect);
     }
 }
