@@ -59,7 +59,7 @@ internal sealed class LogWitness(History history)
 
         if (command.KindCase == TaskCommand.KindOneofCase.Create)
         {
-            look.Touched.AddRange(StepResults.Decode(result.Data.Span)
+            look.Touched.AddRange(ItemResults.Decode(result.Data.Span)
                 .Where(static answer => answer is { Code: ResultCode.Ok, Existing: false })
                 .Select(static answer => (answer.Id, (TaskRecord?)null)));
         }

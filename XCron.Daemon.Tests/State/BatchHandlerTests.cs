@@ -32,7 +32,7 @@ internal sealed class BatchHandlerTests
             }
 
             applied++;
-            var codes = StepResults.Decode(result.Data.Span)
+            var codes = ItemResults.Decode(result.Data.Span)
                 .Where(static answer => answer.Code is not (ResultCode.NothingToPause or ResultCode.NotPaused));
             Assert.That(codes.Select(static answer => answer.Code), Is.All.Zero, $"round {round}");
             AssertLinksAndSet(state);

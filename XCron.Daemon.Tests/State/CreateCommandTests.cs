@@ -60,7 +60,7 @@ internal sealed class CreateCommandTests
     [Test]
     public void Answers_are_read_as_they_were_written_and_as_the_generated_classes_write_them()
     {
-        StepResult[] answers =
+        ItemResult[] answers =
         [
             new(ResultCode.Ok, new TaskId(long.MaxValue), false),
             new(ResultCode.NameTaken, new TaskId(1), false),
@@ -77,15 +77,15 @@ internal sealed class CreateCommandTests
             });
         }
 
-        var encoded = StepResults.Encode(answers);
+        var encoded = ItemResults.Encode(answers);
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(encoded, Is.EqualTo(message.ToByteArray()));
-            Assert.That(StepResults.Decode(encoded), Is.EqualTo(answers));
-            Assert.That(StepResults.DecodeSingle(StepResults.Encode(answers.AsSpan(1, 1))), Is.EqualTo(answers[1]));
-            Assert.That(() => StepResults.DecodeSingle(encoded), Throws.TypeOf<InvalidDataException>());
-            Assert.That(() => StepResults.DecodeSingle([]), Throws.TypeOf<InvalidDataException>());
+            Assert.That(ItemResults.Decode(encoded), Is.EqualTo(answers));
+            Assert.That(ItemResults.DecodeSingle(ItemResults.Encode(answers.AsSpan(1, 1))), Is.EqualTo(answers[1]));
+            Assert.That(() => ItemResults.DecodeSingle(encoded), Throws.TypeOf<InvalidDataException>());
+            Assert.That(() => ItemResults.DecodeSingle([]), Throws.TypeOf<InvalidDataException>());
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class CreateTasksHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            Assert.That(Answer(result), Is.EqualTo(new StepResult(0, new TaskId(1), false)));
+            Assert.That(Answer(result), Is.EqualTo(new ItemResult(0, new TaskId(1), false)));
             Assert.That(_fixture.State.FindByName("nightly"), Is.EqualTo(record));
             Assert.That(record.DefinitionBytes, Is.EqualTo(definition));
             Assert.That(record.CreateTimeMs, Is.EqualTo(500));
@@ -46,7 +46,7 @@ internal sealed class CreateTasksHandlerTests
 
         var result = _fixture.Apply(CreateCommand(tasks));
 
-        var ids = StepResults.Decode(result.Data.Span).Select(static answer => answer.Id.Value).ToArray();
+        var ids = ItemResults.Decode(result.Data.Span).Select(static answer => answer.Id.Value).ToArray();
         Assert.That(ids, Is.Ordered.And.Unique.And.All.Positive);
         Assert.That(ids[0] >> 22, Is.EqualTo(1_800_000_000_000 - 1_577_836_800_000), "milliseconds since 2020");
         Assert.That((ids[1] - ids[0], ids[2] - ids[0]), Is.EqualTo((1, 2)));
@@ -73,7 +73,7 @@ internal sealed class CreateTasksHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            Assert.That(Answer(result), Is.EqualTo(new StepResult(0, new TaskId(1), true)));
+            Assert.That(Answer(result), Is.EqualTo(new ItemResult(0, new TaskId(1), true)));
             Assert.That(_fixture.State.Find(new TaskId(2)), Is.Null);
         }
     }
@@ -134,14 +134,14 @@ internal sealed class CreateTasksHandlerTests
 
         var result = _fixture.Apply(CreateCommand(tasks));
 
-        var answers = StepResults.Decode(result.Data.Span);
+        var answers = ItemResults.Decode(result.Data.Span);
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.EqualTo(1040));
             Assert.That(answers, Has.Length.EqualTo(40));
-            Assert.That(answers[20], Is.EqualTo(new StepResult(1040, new TaskId(1), false)));
+            Assert.That(answers[20], Is.EqualTo(new ItemResult(1040, new TaskId(1), false)));
             Assert.That(answers[30].Code, Is.EqualTo(ResultCode.Invalid));
-            Assert.That(answers[39], Is.EqualTo(new StepResult(0, new TaskId(38), false)));
+            Assert.That(answers[39], Is.EqualTo(new ItemResult(0, new TaskId(38), false)));
             Assert.That(_fixture.State.Counters.Created, Is.EqualTo(38));
         }
     }
@@ -176,5 +176,5 @@ internal sealed class CreateTasksHandlerTests
         Assert.That(perCreate - definition.Length, Is.LessThan(400));
     }
 
-    private static StepResult Answer(Raft.ApplyResult result) => StepResults.DecodeSingle(result.Data.Span);
+    private static ItemResult Answer(Raft.ApplyResult result) => ItemResults.DecodeSingle(result.Data.Span);
 }

@@ -166,7 +166,7 @@ internal sealed class ImportHandlerTests
 
         var result = _fixture.Apply(CreateCommand(NewTask(Definition())));
 
-        Assert.That(StepResults.DecodeSingle(result.Data.Span).Id, Is.EqualTo(new TaskId(2)));
+        Assert.That(ItemResults.DecodeSingle(result.Data.Span).Id, Is.EqualTo(new TaskId(2)));
     }
 
     [Test]

@@ -54,7 +54,7 @@ internal sealed class PipelineSender : ILayeredSender, IReplica, IFiringMetrics
             .ToByteArray());
         if (layer < Layer.Claim)
         {
-            var claims = StepResults.Decode(created.Data.Span).Select(one => new ClaimRun
+            var claims = ItemResults.Decode(created.Data.Span).Select(one => new ClaimRun
             {
                 TaskId = one.Id.Value, Revision = 1, Action = ClaimAction.Start, ScheduledMs = nowMs,
             });

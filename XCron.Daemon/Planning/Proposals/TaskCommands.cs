@@ -47,7 +47,7 @@ internal static class TaskCommands
 
     public static byte[] EncodeUpdate(UpdateTask update) => new TaskCommand { Update = update }.ToByteArray();
 
-    /// <summary>The data of a result with code 0 is read by <see cref="StepResults"/>.</summary>
+    /// <summary>The data of a result with code 0 is read by <see cref="ItemResults"/>.</summary>
     public static byte[] EncodeBatch(Batch batch) => new TaskCommand { Batch = batch }.ToByteArray();
 
     public static byte[] EncodeQueue(SetQueue queue) => new TaskCommand { SetQueue = queue }.ToByteArray();

@@ -8,22 +8,22 @@ using Kind = XCron.Proto.Tasks.TaskCommand.KindOneofCase;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Finds out whether the steps of an atomic batch would succeed, without changing anything. The proposer uses it to
+/// Finds out whether the items of an atomic batch would succeed, without changing anything. The proposer uses it to
 /// explain errors, and the applier to decide. All tasks of such a batch have names.
 /// <para>
-/// The check remembers what the earlier steps would have changed. So a batch can create "export", and then a task that
-/// follows "export". Only one step may create, update or delete each name.
+/// The check remembers what the earlier items would have changed. So a batch can create "export", and then a task that
+/// follows "export". Only one item may create, update or delete each name.
 /// </para>
 /// </summary>
 internal sealed class BatchCheck(ITaskLookup state)
 {
-    // What earlier steps have made of each name that they have defined or removed.
+    // What earlier items have made of each name that they have defined or removed.
     private readonly Dictionary<string, PlannedTask> _planned = new(StringComparer.Ordinal);
 
-    // The number of followers of each name for which earlier steps have changed that number.
+    // The number of followers of each name for which earlier items have changed that number.
     private readonly Dictionary<string, int> _followers = new(StringComparer.Ordinal);
 
-    // The updates of earlier steps, by the id of their task.
+    // The updates of earlier items, by the id of their task.
     private readonly Dictionary<long, UpdateTask> _updates = [];
 
     // The names that renamed tasks have given up.
@@ -31,23 +31,23 @@ internal sealed class BatchCheck(ITaskLookup state)
     private readonly HashSet<string> _newQueues = new(StringComparer.Ordinal);
     private readonly HashSet<string> _newCalendars = new(StringComparer.Ordinal);
 
-    /// <summary>After the last step: whether a task still follows the former name of a renamed one.</summary>
+    /// <summary>After the last item: whether a task still follows the former name of a renamed one.</summary>
     public bool LosesFollowers => _formerNames.Exists(name => CountFollowers(name) > 0);
 
     /// <summary>
-    /// Returns the <see cref="ResultCode"/> of the next step. Later steps are checked as if it had succeeded. A pause
+    /// Returns the <see cref="ResultCode"/> of the next item. Later items are checked as if it had succeeded. A pause
     /// or a resume that finds nothing to do is no error.
     /// </summary>
-    public int Next(TaskCommand step) => step.KindCase switch
+    public int Next(TaskCommand item) => item.KindCase switch
     {
-        Kind.Create when step.Create.Tasks is [var task] => Create(task),
-        Kind.Update => Update(step.Update),
-        Kind.Delete => Delete(step.Delete),
+        Kind.Create when item.Create.Tasks is [var task] => Create(task),
+        Kind.Update => Update(item.Update),
+        Kind.Delete => Delete(item.Delete),
         Kind.Pause or Kind.Resume when !state.Version.Has(Rule.CheckedPauses) => ResultCode.Ok,
-        Kind.Pause => FindSurviving(step.Pause.TaskId) is null ? ResultCode.UnknownTask : ResultCode.Ok,
-        Kind.Resume => Resume(step.Resume),
-        Kind.SetQueue => SetQueue(step.SetQueue),
-        Kind.SetCalendar => SetCalendar(step.SetCalendar),
+        Kind.Pause => FindSurviving(item.Pause.TaskId) is null ? ResultCode.UnknownTask : ResultCode.Ok,
+        Kind.Resume => Resume(item.Resume),
+        Kind.SetQueue => SetQueue(item.SetQueue),
+        Kind.SetCalendar => SetCalendar(item.SetCalendar),
         _ => ResultCode.Invalid,
     };
 
@@ -124,7 +124,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         return PauseHandler.IsValid(resume, task) ? ResultCode.Ok : ResultCode.Invalid;
     }
 
-    /// <summary>Returns null if the task does not exist, or if an earlier step has deleted or replaced it.</summary>
+    /// <summary>Returns null if the task does not exist, or if an earlier item has deleted or replaced it.</summary>
     private TaskRecord? FindSurviving(long id)
     {
         if (state.Find(new TaskId(id)) is not { } task)
@@ -153,7 +153,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (!MayChange(name))
             return ResultCode.Invalid;
 
-        // "" means no predecessor. A cycle is planned without its link, so that later steps can still be checked.
+        // "" means no predecessor. A cycle is planned without its link, so that later items can still be checked.
         var predecessor = definition.After?.Name ?? "";
         var isCycle = IsCycle(name, predecessor);
         Plan(name, PlannedTask.After(isCycle ? "" : predecessor));
@@ -192,7 +192,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         return earlier == name;
     }
 
-    /// <summary>Records what a step makes of a name, and corrects the numbers of followers.</summary>
+    /// <summary>Records what an item makes of a name, and corrects the numbers of followers.</summary>
     private void Plan(string name, PlannedTask task)
     {
         var formerPredecessor = Find(name).Predecessor;
@@ -222,7 +222,7 @@ internal sealed class BatchCheck(ITaskLookup state)
     }
 
     /// <summary>
-    /// A name after the steps so far: whether a task has it, and the name of that task's predecessor, or "".
+    /// A name after the items so far: whether a task has it, and the name of that task's predecessor, or "".
     /// </summary>
     private readonly record struct PlannedTask(bool Exists, string Predecessor)
     {

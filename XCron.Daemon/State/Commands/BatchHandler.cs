@@ -9,11 +9,11 @@ using Kind = XCron.Proto.Tasks.TaskCommand.KindOneofCase;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Applies several commands, the steps, in one log entry. The result has a <see cref="StepResult"/> for each step. An
-/// atomic batch applies all its steps or none. In any other batch, each step succeeds or fails by itself.
+/// Applies several commands, the items, in one log entry. The result has an <see cref="ItemResult"/> for each item. An
+/// atomic batch applies all its items or none. In any other batch, each item succeeds or fails by itself.
 /// <para>
 /// The tables cannot undo a change. So an atomic batch is first checked completely, and changes nothing unless every
-/// step will succeed. If the check should miss a failure, the batch gets the code of the failed step. Its proposer then
+/// item will succeed. If the check should miss a failure, the batch gets the code of the failed item. Its proposer then
 /// plans again from what was applied.
 /// </para>
 /// </summary>
@@ -21,77 +21,77 @@ internal static class BatchHandler
 {
     public static ApplyResult Apply(StateTables tables, Batch batch, LogIndex index) => batch.Atomic
         ? ApplyAtomically(tables, batch, index)
-        : ResultOf(ResultCode.Ok, batch.Steps.Select(step => ApplyAlone(tables, step, index)));
+        : ResultOf(ResultCode.Ok, batch.Steps.Select(item => ApplyAlone(tables, item, index)));
 
-    private static StepResult ApplyAlone(StateTables tables, TaskCommand step, LogIndex index)
+    private static ItemResult ApplyAlone(StateTables tables, TaskCommand item, LogIndex index)
     {
-        if (step.KindCase is Kind.Retry or Kind.Run or Kind.Dismiss && tables.Version.Has(Rule.RepairsInBatches))
-            return Repair(tables, step);
-        if (step.KindCase is Kind.Delete or Kind.Pause)
-            return ApplyStep(tables, step, index, isChecked: false);
-        if (step.Resume is not { } resume)
-            return StepResult.Of(ResultCode.Invalid);
+        if (item.KindCase is Kind.Retry or Kind.Run or Kind.Dismiss && tables.Version.Has(Rule.RepairsInBatches))
+            return Repair(tables, item);
+        if (item.KindCase is Kind.Delete or Kind.Pause)
+            return ApplyItem(tables, item, index, isChecked: false);
+        if (item.Resume is not { } resume)
+            return ItemResult.Of(ResultCode.Invalid);
         var task = tables.Find(new TaskId(resume.TaskId));
-        return StillFits(resume, task) ? Resume(tables, resume, task) : StepResult.Of(ResultCode.Changed);
+        return StillFits(resume, task) ? Resume(tables, resume, task) : ItemResult.Of(ResultCode.Changed);
     }
 
-    /// <summary>A run or an earlier step may have changed the task. That must not refuse the resume.</summary>
-    private static StepResult Resume(StateTables tables, ResumeTask resume, TaskRecord? task)
+    /// <summary>A run or an earlier item may have changed the task. That must not refuse the resume.</summary>
+    private static ItemResult Resume(StateTables tables, ResumeTask resume, TaskRecord? task)
     {
         resume.Revision = task?.Revision ?? 0;
-        return StepResult.Of((int)PauseHandler.Apply(tables, resume, task).Code);
+        return ItemResult.Of((int)PauseHandler.Apply(tables, resume, task).Code);
     }
 
-    private static StepResult Repair(StateTables tables, TaskCommand step) => StepResult.OfRepair(
-        step,
-        step.KindCase switch
+    private static ItemResult Repair(StateTables tables, TaskCommand item) => ItemResult.OfRepair(
+        item,
+        item.KindCase switch
         {
-            Kind.Retry => RetryRunHandler.Apply(tables, step.Retry),
-            Kind.Run => RunTaskHandler.Apply(tables, step.Run),
-            _ => DismissHandler.Apply(tables, step.Dismiss),
+            Kind.Retry => RetryRunHandler.Apply(tables, item.Retry),
+            Kind.Run => RunTaskHandler.Apply(tables, item.Run),
+            _ => DismissHandler.Apply(tables, item.Dismiss),
         });
 
     private static ApplyResult ApplyAtomically(StateTables tables, Batch batch, LogIndex index)
     {
-        TaskCommand[] steps = [.. batch.Steps.Select(step => Rebase(tables, step)).OfType<TaskCommand>()];
-        var areAllRebased = steps.Length == batch.Steps.Count;
-        if (!areAllRebased || !WouldSucceed(tables, batch, steps))
+        TaskCommand[] items = [.. batch.Steps.Select(item => Rebase(tables, item)).OfType<TaskCommand>()];
+        var areAllRebased = items.Length == batch.Steps.Count;
+        if (!areAllRebased || !WouldSucceed(tables, batch, items))
             return new ApplyResult(ResultCode.Changed);
 
         var results = tables.Chains.AsOneChange(
-            () => Array.ConvertAll(steps, step => ApplyStep(tables, step, index, isChecked: true)));
+            () => Array.ConvertAll(items, item => ApplyItem(tables, item, index, isChecked: true)));
         var codeOfBatch = results.Select(static result => result.Code).FirstOrDefault(IsFailure, ResultCode.Ok);
         return ResultOf(codeOfBatch, results);
     }
 
-    private static bool WouldSucceed(StateTables tables, Batch batch, TaskCommand[] steps)
+    private static bool WouldSucceed(StateTables tables, Batch batch, TaskCommand[] items)
     {
         if (!batch.Expected.All(expected => Expectations.Holds(expected, tables)))
             return false;
         var check = new BatchCheck(tables);
-        if (!Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok) || check.LosesFollowers)
+        if (!Array.TrueForAll(items, item => check.Next(item) == ResultCode.Ok) || check.LosesFollowers)
             return false;
-        return !new OrderCheck(tables).Change(steps).Errors.Any();
+        return !new OrderCheck(tables).Change(items).Errors.Any();
     }
 
     private static bool IsFailure(int code) =>
         code is not (ResultCode.Ok or ResultCode.NothingToPause or ResultCode.NotPaused);
 
-    private static ApplyResult ResultOf(int code, IEnumerable<StepResult> results) =>
-        new(code, StepResults.Encode([.. results]));
+    private static ApplyResult ResultOf(int code, IEnumerable<ItemResult> results) =>
+        new(code, ItemResults.Encode([.. results]));
 
     /// <summary>
-    /// Adapts a step to the runs that its task has had since the proposer read it. Returns null if that is not
+    /// Adapts an item to the runs that its task has had since the proposer read it. Returns null if that is not
     /// possible. In a large batch, some task has nearly always had a run, so comparing revisions would refuse the batch
     /// for ever.
     /// </summary>
-    private static TaskCommand? Rebase(StateTables tables, TaskCommand step)
+    private static TaskCommand? Rebase(StateTables tables, TaskCommand item)
     {
-        if (step.Update is { } update && FindChanged(tables, update.TaskId, update.Revision) is { } toUpdate)
+        if (item.Update is { } update && FindChanged(tables, update.TaskId, update.Revision) is { } toUpdate)
             return RebaseUpdate(update, toUpdate) is { } rebased ? new TaskCommand { Update = rebased } : null;
-        if (step.Resume is { } resume)
-            return StillFits(resume, tables.Find(new TaskId(resume.TaskId))) ? step : null;
-        return step;
+        if (item.Resume is { } resume)
+            return StillFits(resume, tables.Find(new TaskId(resume.TaskId))) ? item : null;
+        return item;
     }
 
     /// <summary>Returns the task if it exists and has another revision by now, and otherwise null.</summary>
@@ -112,7 +112,7 @@ internal static class BatchHandler
 
         // The resume replaces the next due time, so the task must still have the one that the proposer saw. The command
         // has no field for it, but shows it in two cases: a skip begins with that time, and a resume that has neither a
-        // next nor a missed time saw none. In any other case, the step is refused.
+        // next nor a missed time saw none. In any other case, the item is refused.
         if (resume.Skipped is { } skipped)
             return task.NextDueMs == skipped.FirstMs;
         return resume is { NextDueMs: 0, Missed: 0 } && task.NextDueMs == 0;
@@ -178,30 +178,30 @@ internal static class BatchHandler
         return task.NextDueMs != 0 && task.NextDueMs <= keptMs;
     }
 
-    private static StepResult ApplyStep(StateTables tables, TaskCommand step, LogIndex index, bool isChecked)
+    private static ItemResult ApplyItem(StateTables tables, TaskCommand item, LogIndex index, bool isChecked)
     {
         // In a batch, a create has only one task.
-        if (step.Create is { } create)
+        if (item.Create is { } create)
             return Create(tables, create.Tasks[0]);
-        if (step.Resume is { } resume)
+        if (item.Resume is { } resume)
             return Resume(tables, resume, tables.Find(new TaskId(resume.TaskId)));
 
-        // An earlier step may have changed the task, for example its followers. That must not refuse this step.
-        if (step.Update is { } update)
+        // An earlier item may have changed the task, for example its followers. That must not refuse this item.
+        if (item.Update is { } update)
             update.Revision = tables.Find(new TaskId(update.TaskId))!.Revision;
-        var result = step.KindCase switch
+        var result = item.KindCase switch
         {
-            Kind.Update => UpdateTaskHandler.Apply(tables, step.Update, isChecked),
-            Kind.Delete => DeleteTaskHandler.Apply(tables, step.Delete, index, isChecked),
-            Kind.Pause => PauseHandler.Apply(tables, step.Pause),
-            Kind.SetQueue => QueueHandlers.Apply(tables, step.SetQueue, index),
-            _ => CalendarHandlers.Apply(tables, step.SetCalendar),
+            Kind.Update => UpdateTaskHandler.Apply(tables, item.Update, isChecked),
+            Kind.Delete => DeleteTaskHandler.Apply(tables, item.Delete, index, isChecked),
+            Kind.Pause => PauseHandler.Apply(tables, item.Pause),
+            Kind.SetQueue => QueueHandlers.Apply(tables, item.SetQueue, index),
+            _ => CalendarHandlers.Apply(tables, item.SetCalendar),
         };
-        return StepResult.Of((int)result.Code);
+        return ItemResult.Of((int)result.Code);
     }
 
     /// <summary>The new task replaces the task that has its name, and inherits the followers of that task.</summary>
-    private static StepResult Create(StateTables tables, CreateTask task)
+    private static ItemResult Create(StateTables tables, CreateTask task)
     {
         var former = tables.FindHolder(task.Definition.View.Name);
         if (former is not null)

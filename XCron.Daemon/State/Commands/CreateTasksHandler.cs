@@ -8,7 +8,7 @@ namespace XCron.Daemon.State.Commands;
 
 /// <summary>
 /// Applies a command that creates tasks. Each task succeeds or fails by itself, and has its own
-/// <see cref="StepResult"/>. The code of the whole result is that of the first task that was refused, or Ok.
+/// <see cref="ItemResult"/>. The code of the whole result is that of the first task that was refused, or Ok.
 /// </summary>
 internal static class CreateTasksHandler
 {
@@ -17,7 +17,7 @@ internal static class CreateTasksHandler
     public static ApplyResult Apply(StateTables tables, CreateCommand command)
     {
         var tasks = command.CountTasks();
-        var answers = tasks <= AnswersOnStack ? stackalloc StepResult[AnswersOnStack] : new StepResult[tasks];
+        var answers = tasks <= AnswersOnStack ? stackalloc ItemResult[AnswersOnStack] : new ItemResult[tasks];
         var count = 0;
         var code = ResultCode.Ok;
         foreach (var entry in command)
@@ -28,19 +28,19 @@ internal static class CreateTasksHandler
                 code = answer.Code;
         }
 
-        return new ApplyResult(code, StepResults.Encode(answers[..count]));
+        return new ApplyResult(code, ItemResults.Encode(answers[..count]));
     }
 
     /// <summary>
     /// Creates one task. <paramref name="isChecked"/> says that <see cref="BatchHandler"/> has checked it with its
     /// batch.
     /// </summary>
-    public static StepResult Create(StateTables tables, CreateEntry entry, bool isChecked = false)
+    public static ItemResult Create(StateTables tables, CreateEntry entry, bool isChecked = false)
     {
         if (!entry.Definition.TryRead(out var type, out var name, out var isPaused))
-            return StepResult.Of(ResultCode.Invalid);
+            return ItemResult.Of(ResultCode.Invalid);
         if (type == TaskType.Unspecified || entry.MostDelayMs is < 0 or > int.MaxValue)
-            return StepResult.Of(ResultCode.Invalid);
+            return ItemResult.Of(ResultCode.Invalid);
 
         // A newer version would create this task. So stop, as for an unknown command.
         if (type is not (TaskType.Periodic or TaskType.OneShot))
@@ -57,7 +57,7 @@ internal static class CreateTasksHandler
 
         var code = Refuse(tables, entry, isChecked ? null : tables.Order, out var links);
         if (code != ResultCode.Ok)
-            return StepResult.Of(code);
+            return ItemResult.Of(code);
 
         tables.Displace(holder, entry.CreateTimeMs);
         var (queue, plan, predecessor) = links;
@@ -88,7 +88,7 @@ internal static class CreateTasksHandler
 
     /// <summary>
     /// Checks a task whose name is free, and finds its queue, calendar plan and predecessor. Returns a
-    /// <see cref="ResultCode"/>. <paramref name="order"/> is null for a step of a batch. The check of the whole batch
+    /// <see cref="ResultCode"/>. <paramref name="order"/> is null for an item of a batch. The check of the whole batch
     /// has then covered in_order, needs, and whether the task may have run before and been removed
     /// (<see cref="SweptTimes"/>).
     /// </summary>

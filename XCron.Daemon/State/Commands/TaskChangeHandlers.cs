@@ -15,7 +15,7 @@ namespace XCron.Daemon.State.Commands;
 internal static class DeleteTaskHandler
 {
     /// <summary>
-    /// <paramref name="isChecked"/> says that the delete is a step of a batch that was checked as a whole.
+    /// <paramref name="isChecked"/> says that the delete is an item of a batch that was checked as a whole.
     /// </summary>
     public static ApplyResult Apply(StateTables tables, DeleteTask command, LogIndex index, bool isChecked = false)
     {

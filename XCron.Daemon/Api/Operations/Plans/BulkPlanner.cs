@@ -96,14 +96,14 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
 
     private async Task<ApiError?> WriteAsync(IEnumerable<BulkItem> items, CancellationToken cancellationToken)
     {
-        using var chunks = FindCommands(items).Chunk(_writer.MaxSteps).GetEnumerator();
+        using var chunks = FindCommands(items).Chunk(_writer.MaxCommands).GetEnumerator();
         for (var hasChunk = chunks.MoveNext(); hasChunk;)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var some = chunks.Current;
             if (intent.IsDryRun)
             {
-                Array.ForEach(some, step => CountOrWait(step.Item, step.Verdict));
+                Array.ForEach(some, command => CountOrWait(command.Item, command.Verdict));
                 hasChunk = chunks.MoveNext();
                 continue;
             }
@@ -112,11 +112,11 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
                 return refusal;
 
             // Only one write is in progress, and only this method counts. So the order stays, and no lock is needed.
-            List<(BulkStep Step, StepResult Result)> decided = new(some.Length);
-            var writing = _writer.WriteAsync(some, (step, result) => decided.Add((step, result)));
+            List<(BulkCommand Command, ItemResult Result)> decided = new(some.Length);
+            var writing = _writer.WriteAsync(some, (command, result) => decided.Add((command, result)));
             hasChunk = JudgesAhead && chunks.MoveNext();
             var error = await writing;
-            decided.ForEach(one => CountApplied(one.Step, one.Result));
+            decided.ForEach(one => CountApplied(one.Command, one.Result));
             if (error is not null)
                 return error;
             hasChunk = JudgesAhead ? hasChunk : chunks.MoveNext();
@@ -126,7 +126,7 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
     }
 
     /// <summary>Returns the items that have a command, for as many runs of each task as it has room for.</summary>
-    private IEnumerable<BulkStep> FindCommands(IEnumerable<BulkItem> items)
+    private IEnumerable<BulkCommand> FindCommands(IEnumerable<BulkItem> items)
     {
         var check = default(RepairCheck);
         var opening = 0;
@@ -207,10 +207,10 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
         return verdict;
     }
 
-    private void CountApplied(BulkStep step, StepResult result) =>
-        CountOrWait(step.Item, AsApplied(step.Item, step.Verdict, result));
+    private void CountApplied(BulkCommand command, ItemResult result) =>
+        CountOrWait(command.Item, AsApplied(command.Item, command.Verdict, result));
 
-    private RepairVerdict AsApplied(BulkItem item, RepairVerdict verdict, StepResult result)
+    private RepairVerdict AsApplied(BulkItem item, RepairVerdict verdict, ItemResult result)
     {
         if (result.Code is ResultCode.NothingToPause or ResultCode.NotPaused)
             return new(RepairOutcome.Known);

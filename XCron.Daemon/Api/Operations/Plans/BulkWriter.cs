@@ -16,37 +16,39 @@ namespace XCron.Daemon.Api.Operations.Plans;
 /// <param name="isForTasks">Whether they are deletes, pauses or resumes. The others are repairs.</param>
 internal sealed class BulkWriter(IReplica replica, ClusterVersion version, bool isForTasks)
 {
-    /// <summary>A run by hand can have a body, so the number of steps does not limit their size.</summary>
+    /// <summary>A run by hand can have a body, so the number of commands does not limit their size.</summary>
     private const int MaxBatchBytes = 256 * 1024;
 
-    public int MaxSteps => isForTasks ? 500 : 256;
+    public int MaxCommands => isForTasks ? 500 : 256;
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
-    /// <param name="steps">
-    /// Followers before their predecessors. Steps without an expectation are written first. That keeps the order,
+    /// <param name="commands">
+    /// Followers before their predecessors. Commands without an expectation are written first. That keeps the order,
     /// because no task can follow or need a task without a name.
     /// </param>
-    /// <param name="count">Gets each step that the log has decided.</param>
-    public async Task<ApiError?> WriteAsync(BulkStep[] steps, Action<BulkStep, StepResult> count)
+    /// <param name="count">Gets each command that the log has decided.</param>
+    public async Task<ApiError?> WriteAsync(BulkCommand[] commands, Action<BulkCommand, ItemResult> count)
     {
         if (!isForTasks && !version.Has(Rule.RepairsInBatches))
-            return await WriteEachAsync(steps, count);
-        return await WriteBatchAsync(Array.FindAll(steps, static step => step.Expected is null), isAtomic: false, count)
-            ?? await WriteBatchAsync(Array.FindAll(steps, static step => step.Expected != null), isAtomic: true, count);
+            return await WriteEachAsync(commands, count);
+        return await WriteBatchAsync(
+            Array.FindAll(commands, static command => command.Expected is null), isAtomic: false, count)
+            ?? await WriteBatchAsync(
+                Array.FindAll(commands, static command => command.Expected != null), isAtomic: true, count);
     }
 
     /// <summary>Members of 0.11 take no batch of repairs. Concurrent commands share a few log entries.</summary>
-    private async Task<ApiError?> WriteEachAsync(BulkStep[] steps, Action<BulkStep, StepResult> count)
+    private async Task<ApiError?> WriteEachAsync(BulkCommand[] commands, Action<BulkCommand, ItemResult> count)
     {
         var outcomes = await Task.WhenAll(
-            steps.Select(async step => await replica.ProposeAsync(step.Verdict.Command!.ToByteArray())));
+            commands.Select(async command => await replica.ProposeAsync(command.Verdict.Command!.ToByteArray())));
 
         // An unknown outcome wins over a rejection, because its command may have been applied.
         ProposeOutcome? failed = null;
-        foreach (var (step, outcome) in steps.Zip(outcomes))
+        foreach (var (command, outcome) in commands.Zip(outcomes))
         {
             if (outcome is ProposeOutcome.Applied applied)
-                count(step, StepResult.OfRepair(step.Verdict.Command!, applied.Result));
+                count(command, ItemResult.OfRepair(command.Verdict.Command!, applied.Result));
             else if (failed is not ProposeOutcome.Unknown)
                 failed = outcome;
         }
@@ -56,43 +58,46 @@ internal sealed class BulkWriter(IReplica replica, ClusterVersion version, bool 
 
     /// <summary>
     /// Only an atomic batch can have expectations, and the log refuses it as a whole. So a refused batch is halved
-    /// until each failing step stands alone. That step gets the code Changed, so the planner judges it again.
+    /// until each failing command stands alone. That command gets the code Changed, so the planner judges it again.
     /// </summary>
-    private async Task<ApiError?> WriteBatchAsync(BulkStep[] steps, bool isAtomic, Action<BulkStep, StepResult> count)
+    private async Task<ApiError?> WriteBatchAsync(
+        BulkCommand[] commands, bool isAtomic, Action<BulkCommand, ItemResult> count)
     {
-        if (steps.Length == 0)
+        if (commands.Length == 0)
             return null;
-        var batch = new Batch { Atomic = isAtomic, Steps = { steps.Select(static step => step.Verdict.Command) } };
+        var batch =
+            new Batch { Atomic = isAtomic, Steps = { commands.Select(static command => command.Verdict.Command) } };
         if (isAtomic)
-            batch.Expected.AddRange(steps.Select(static step => step.Expected));
-        if (steps.Length > 1 && batch.CalculateSize() > MaxBatchBytes)
-            return await WriteHalvesAsync(steps, isAtomic, count);
+            batch.Expected.AddRange(commands.Select(static command => command.Expected));
+        if (commands.Length > 1 && batch.CalculateSize() > MaxBatchBytes)
+            return await WriteHalvesAsync(commands, isAtomic, count);
         switch (await replica.ProposeAsync(TaskCommands.EncodeBatch(batch)))
         {
             case ProposeOutcome.Applied { Result.Code: ResultCode.Ok } applied:
-                foreach (var (step, answer) in steps.Zip(StepResults.Decode(applied.Result.Data.Span)))
-                    count(step, answer);
+                foreach (var (command, answer) in commands.Zip(ItemResults.Decode(applied.Result.Data.Span)))
+                    count(command, answer);
                 return null;
-            case ProposeOutcome.Applied when steps is [var only]:
-                count(only, StepResult.Of(ResultCode.Changed));
+            case ProposeOutcome.Applied when commands is [var only]:
+                count(only, ItemResult.Of(ResultCode.Changed));
                 return null;
             case ProposeOutcome.Applied:
-                return await WriteHalvesAsync(steps, isAtomic, count);
+                return await WriteHalvesAsync(commands, isAtomic, count);
 
-            // A full disk keeps a reserve for deletes and pauses, but atomic batches may not use it. So the steps are
-            // written without their expectations.
+            // A full disk keeps a reserve for deletes and pauses, but atomic batches may not use it. So the commands
+            // are written without their expectations.
             case ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } when isAtomic:
-                return await WriteBatchAsync(steps, isAtomic: false, count);
+                return await WriteBatchAsync(commands, isAtomic: false, count);
             case var outcome:
                 return WriteOutcome.Of(outcome);
         }
     }
 
-    private async Task<ApiError?> WriteHalvesAsync(BulkStep[] steps, bool isAtomic, Action<BulkStep, StepResult> count)
+    private async Task<ApiError?> WriteHalvesAsync(
+        BulkCommand[] commands, bool isAtomic, Action<BulkCommand, ItemResult> count)
     {
-        var half = steps.Length / 2;
-        return await WriteBatchAsync(steps[..half], isAtomic, count)
-            ?? await WriteBatchAsync(steps[half..], isAtomic, count);
+        var half = commands.Length / 2;
+        return await WriteBatchAsync(commands[..half], isAtomic, count)
+            ?? await WriteBatchAsync(commands[half..], isAtomic, count);
     }
 }
 
@@ -100,4 +105,4 @@ internal sealed class BulkWriter(IReplica replica, ClusterVersion version, bool 
 /// An item with a verdict that has a command. Expected says what the task must still be when the log applies the
 /// command, and is null if the log need not check that.
 /// </summary>
-internal sealed record BulkStep(BulkItem Item, RepairVerdict Verdict, Expectation? Expected);
+internal sealed record BulkCommand(BulkItem Item, RepairVerdict Verdict, Expectation? Expected);

@@ -84,8 +84,8 @@ internal sealed class CreateFlow(
         if (outcome is not ProposeOutcome.Applied { Result.Data: var results })
             return WriteOutcome.Of(outcome)!;
         if (batch.Count == 1)
-            return new[] { CreateOutcome.Of(StepResults.DecodeSingle(results.Span)) };
-        return Array.ConvertAll(StepResults.Decode(results.Span), CreateOutcome.Of);
+            return new[] { CreateOutcome.Of(ItemResults.DecodeSingle(results.Span)) };
+        return Array.ConvertAll(ItemResults.Decode(results.Span), CreateOutcome.Of);
     }
 
     /// <summary>For a dry run: the outcome that the log would give.</summary>
@@ -102,7 +102,7 @@ internal sealed class CreateFlow(
         var code = holder is not null
             ? ResultCode.NameTaken
             : CreateTasksHandler.Refuse(state.Tasks, entry, state.Tasks.Order, out _);
-        return CreateOutcome.Of(new StepResult(code, holder?.Id ?? default, false)) with
+        return CreateOutcome.Of(new ItemResult(code, holder?.Id ?? default, false)) with
         {
             Plan = PlannedTask.OfCreate(task, former: null),
         };

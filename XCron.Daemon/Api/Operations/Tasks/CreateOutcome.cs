@@ -62,7 +62,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     public static CreateOutcome OfExisting(TaskId task) => new(task, IsExisting: true, Error: null);
 
     /// <exception cref="InvalidDataException">The code is not possible for a valid task.</exception>
-    public static CreateOutcome Of(StepResult answer) => answer.Code switch
+    public static CreateOutcome Of(ItemResult answer) => answer.Code switch
     {
         ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, Error: null),
         ResultCode.NameTaken => new CreateOutcome(answer.Id, IsExisting: false, NameTaken(answer.Id)),

@@ -83,7 +83,7 @@ internal sealed class TaskReplacement(
         if (result.Code != ResultCode.Ok)
             return null;
 
-        var newId = planned.IsNew ? StepResults.DecodeSingle(result.Data.Span).Id : default;
+        var newId = planned.IsNew ? ItemResults.DecodeSingle(result.Data.Span).Id : default;
         return OfChanged(planned, newId, effects);
     }
 

@@ -5,12 +5,12 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Writes and reads the results of a create or a batch, one <see cref="StepResult"/> for each task or step. The bytes
+/// Writes and reads the results of a create or a batch, one <see cref="ItemResult"/> for each task or item. The bytes
 /// are a CreateTasksResult of protobuf. Every create needs them, so the generated classes are not used.
 /// </summary>
-internal static class StepResults
+internal static class ItemResults
 {
-    // An answer is one StepResult. The message repeats this field for each.
+    // An answer is one ItemResult. The message repeats this field for each.
     private const int AnswerField = 1;
     private const uint AnswerTag = (AnswerField << 3) | WireTag.Bytes;
 
@@ -22,7 +22,7 @@ internal static class StepResults
     private const uint IdTag = (IdField << 3) | WireTag.Varint;
     private const uint ExistingTag = (ExistingField << 3) | WireTag.Varint;
 
-    public static byte[] Encode(ReadOnlySpan<StepResult> answers)
+    public static byte[] Encode(ReadOnlySpan<ItemResult> answers)
     {
         var totalBytes = 0;
         foreach (var answer in answers)
@@ -43,9 +43,9 @@ internal static class StepResults
 
     /// <summary>Reads the answers in the order of the tasks.</summary>
     /// <exception cref="InvalidDataException">The bytes are no CreateTasksResult.</exception>
-    public static StepResult[] Decode(ReadOnlySpan<byte> encoded)
+    public static ItemResult[] Decode(ReadOnlySpan<byte> encoded)
     {
-        var answers = new List<StepResult>();
+        var answers = new List<ItemResult>();
         var reader = new WireReader(encoded);
         while (!reader.AtEnd)
             answers.Add(ReadNext(ref reader));
@@ -54,14 +54,14 @@ internal static class StepResults
 
     /// <summary>Reads the answer to a command with a single task.</summary>
     /// <exception cref="InvalidDataException">The bytes are not a CreateTasksResult with one task.</exception>
-    public static StepResult DecodeSingle(ReadOnlySpan<byte> encoded)
+    public static ItemResult DecodeSingle(ReadOnlySpan<byte> encoded)
     {
         var reader = new WireReader(encoded);
         var answer = ReadNext(ref reader);
         return reader.AtEnd ? answer : throw new InvalidDataException("There is more than one answer.");
     }
 
-    private static StepResult ReadNext(ref WireReader outer)
+    private static ItemResult ReadNext(ref WireReader outer)
     {
         var tag = outer.ReadTag();
         if (tag != AnswerTag)
@@ -93,23 +93,23 @@ internal static class StepResults
         return new(code, new TaskId(id), existing);
     }
 
-    private static int SizeOf(StepResult answer) =>
+    private static int SizeOf(ItemResult answer) =>
         WireWriter.SizeOfNumber((ulong)answer.Code)
         + WireWriter.SizeOfNumber((ulong)answer.Id.Value)
         + WireWriter.SizeOfNumber(answer.Existing ? 1UL : 0);
 }
 
-/// <summary>The result of creating one task, or of one step of a batch.</summary>
+/// <summary>The result of creating one task, or of one item of a batch.</summary>
 /// <param name="Code">A <see cref="ResultCode"/>.</param>
 /// <param name="Id">The id of the new task, or of an existing task with the same name.</param>
 /// <param name="Existing">Whether the same task already existed under this name, or the repair was made before.</param>
-internal readonly record struct StepResult(int Code, TaskId Id, bool Existing)
+internal readonly record struct ItemResult(int Code, TaskId Id, bool Existing)
 {
     /// <summary>A result that has only a code, and names no task.</summary>
-    public static StepResult Of(int code) => new(code, Id: default, Existing: false);
+    public static ItemResult Of(int code) => new(code, Id: default, Existing: false);
 
     /// <summary>For a retry, a run by hand or a dismissal.</summary>
-    public static StepResult OfRepair(TaskCommand repair, ApplyResult result)
+    public static ItemResult OfRepair(TaskCommand repair, ApplyResult result)
     {
         var wasMade = result.Code == ResultCode.Ok && (repair.Dismiss is null
             ? ChangeResult.Decode(result.Data.Span).Existing
