@@ -14,8 +14,8 @@ internal sealed class AlertEndpointsTests
     [Test]
     public async Task Alerts_are_listed_with_what_goes_on_and_the_last_messages()
     {
-        _host.AddAlertTarget("https://ops.test/…", 7);
-        _host.AddAlertTarget("slack+https://s/…", 8);
+        _host.AddAlertDestination("https://ops.test/…", 7);
+        _host.AddAlertDestination("slack+https://s/…", 8);
         _host.Tasks.Alerts = new AlertState
         {
             News = 4,
@@ -70,8 +70,8 @@ internal sealed class AlertEndpointsTests
     [Test]
     public async Task A_test_goes_to_every_address_or_to_one_and_says_what_came_back()
     {
-        _host.AddAlertTarget("a", 7);
-        _host.AddAlertTarget("b", 8);
+        _host.AddAlertDestination("a", 7);
+        _host.AddAlertDestination("b", 8);
 
         var all = await _host.PostAsync("/xcron/testAlert", "{}");
         var one = await _host.PostAsync("/xcron/testAlert", """{"address":2}""");
@@ -93,9 +93,9 @@ internal sealed class AlertEndpointsTests
     {
         Assert.That((await _host.PostAsync("/xcron/testAlert", "{}")).Code, Is.EqualTo(ApiCode.Conflict));
 
-        _host.AddAlertTarget("a", 7);
-        _host.AddAlertTarget("b", 8);
-        _host.AddAlertTarget("c", 9);
+        _host.AddAlertDestination("a", 7);
+        _host.AddAlertDestination("b", 8);
+        _host.AddAlertDestination("c", 9);
         var unknown = await _host.PostAsync("/xcron/testAlert", """{"address":4}""");
         var tooMany = await _host.PostAsync("/xcron/testAlert", """{"address":3}""");
 
@@ -116,7 +116,7 @@ internal sealed class AlertEndpointsTests
         var host = new ApiHost(keys: new ApiKeys([key!]));
         (string Name, string Prefix)[] targets = [("eu", "pay/eu/"), ("all", "pay/"), ("ops", ""), ("wide", "pay")];
         foreach (var (index, target) in targets.Index())
-            host.AddAlertTarget(target.Name, (ulong)index, target.Prefix);
+            host.AddAlertDestination(target.Name, (ulong)index, target.Prefix);
         var request = ApiHost.Request("POST", "/xcron/testAlert", body);
         request.Request.Headers[ApiKeys.KeyHeader] = "key";
 

@@ -26,7 +26,7 @@ namespace XCron.Daemon.Tests.Api;
 /// <summary>The API without a server: requests go in as contexts.</summary>
 internal sealed class ApiHost
 {
-    private readonly List<AlertTarget> _alertTargets = [];
+    private readonly List<AlertDestination> _alertTargets = [];
 
     /// <param name="maxRequestBytes">As in the configuration.</param>
     /// <param name="state">The real state, instead of one that a test may fill.</param>
@@ -140,7 +140,7 @@ internal sealed class ApiHost
     public List<TaskId> Warned { get; } = [];
 
     /// <summary>Of a test message the first refuses, the second takes it, and further ones have had too many.</summary>
-    public void AddAlertTarget(string name, ulong hash, string prefix = "")
+    public void AddAlertDestination(string name, ulong hash, string prefix = "")
     {
         var test = _alertTargets.Count switch
         {
@@ -149,7 +149,7 @@ internal sealed class ApiHost
             _ => null,
         };
         var limit = NamePrefix.TryParse(prefix, out var parsed) ? parsed : null;
-        _alertTargets.Add(new AlertTarget(name, hash, limit, _ => Task.FromResult(test)));
+        _alertTargets.Add(new AlertDestination(name, hash, limit, _ => Task.FromResult(test)));
     }
 
     public Task<ApiAnswer> PostAsync(string path, string body) => SendAsync(Request("POST", path, body));

@@ -88,7 +88,8 @@ internal sealed class TestCalls(
         }
     }
 
-    private AlertTarget TargetOf(AlertAddress to) => new(to.ToString(), to.Hash, to.Tasks, async cancellationToken =>
+    private AlertDestination TargetOf(AlertAddress to) =>
+        new(to.ToString(), to.Hash, to.Tasks, async cancellationToken =>
     {
         var started = time.GetTimestamp();
         return await alerts.TestAsync(to, cancellationToken) is { } answer ? TestOf(answer, started) : null;

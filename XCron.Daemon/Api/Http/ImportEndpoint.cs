@@ -73,7 +73,7 @@ internal sealed class ImportEndpoint(
         };
         var report = query[DryRun] == "true"
             ? await CheckAsync(context, options)
-            : await ImportAsync(context, new ClusterTarget(state, warningLog), options);
+            : await ImportAsync(context, new LogSink(state, warningLog), options);
         if (report is null)
             return OneDryRun;
 
@@ -89,7 +89,7 @@ internal sealed class ImportEndpoint(
         {
             return Interlocked.Increment(ref _dryRuns) > 1
                 ? null
-                : await ImportAsync(context, new DryRunTarget(state), options);
+                : await ImportAsync(context, new DryRunSink(state), options);
         }
         finally
         {
@@ -97,11 +97,11 @@ internal sealed class ImportEndpoint(
         }
     }
 
-    private async Task<ImportReport> ImportAsync(HttpContext context, IImportTarget target, ImportOptions options)
+    private async Task<ImportReport> ImportAsync(HttpContext context, IImportSink sink, ImportOptions options)
     {
-        var sends = new ImportedSends(state, settings, target, options.IsPaused);
-        var report = new ImportReport(isDryRun: target is DryRunTarget, sends);
-        using var import = new FileImport(state, settings, budget, validator, target, report, options);
+        var sends = new ImportedSends(state, settings, sink, options.IsPaused);
+        var report = new ImportReport(isDryRun: sink is DryRunSink, sends);
+        using var import = new FileImport(state, settings, budget, validator, sink, report, options);
         await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         return report;
     }

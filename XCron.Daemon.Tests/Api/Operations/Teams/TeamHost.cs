@@ -44,7 +44,7 @@ internal sealed partial class TeamHost
         const string Shared = ""","queue":"pay/q","calendar":"cn","tags":{"a":"b"}""";
         var host = new TeamHost();
         var running = host.Running;
-        running.Host.AddAlertTarget("https://pay.test/…#prefix=pay/", 1, "pay/");
+        running.Host.AddAlertDestination("https://pay.test/…#prefix=pay/", 1, "pay/");
         await host.AsOperatorAsync("setCalendar", """{"name":"cn","weekdays":["mon","tue","wed","thu","fri"]}""");
         await host.AsOperatorAsync("setQueue", """{"name":"pay/q"}""");
         await running.CreateAsync("pay/settle", "http://pay/x");
@@ -121,8 +121,8 @@ internal sealed partial class TeamHost
     private async Task AddOthersAsync(string shared)
     {
         await AsOperatorAsync("setQueue", """{"name":"shop/q"}""");
-        Running.Host.AddAlertTarget("https://ops.test/…", 2);
-        Running.Host.AddAlertTarget("https://shop.test/…#prefix=shop/", 3, "shop/");
+        Running.Host.AddAlertDestination("https://ops.test/…", 2);
+        Running.Host.AddAlertDestination("https://shop.test/…#prefix=shop/", 3, "shop/");
         await Running.CreateAsync("shop/sync", more: ""","queue":"shop/q","set":"pay/all","title":"Sync" """);
         await Running.CreateAsync("");
         await Running.CreateAsync("shop/paused", more: ""","paused":true""");

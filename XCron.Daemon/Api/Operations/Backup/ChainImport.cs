@@ -25,7 +25,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// Each case is one log entry, which names the revisions that it was computed from. So a crash leaves a whole unit or
 /// nothing of it. If a run ends in the meantime, the log refuses the entry, and the entry is computed again.
 /// </remarks>
-internal sealed class ChainImport(StateAccess state, IImportTarget target, ImportBatch batch, ImportReport report)
+internal sealed class ChainImport(StateAccess state, IImportSink sink, ImportBatch batch, ImportReport report)
 {
     private const int MaxTries = 8;
     private const int MaxShownTimes = 20;
@@ -110,7 +110,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
         var command = new Restore();
         var replaced = new List<ReplacedTask>();
-        var effects = new RestoreEffects(state, target.Calendars);
+        var effects = new RestoreEffects(state, sink.Calendars);
         ApiError? error = null;
         foreach (var task in tasks)
         {
@@ -162,7 +162,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// <param name="shown">Collects the replaced tasks for the response.</param>
     private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? effects, List<ReplacedTask> shown)
     {
-        var restored = RestoredTask.RecordOf(line, queue: null, target.Queues);
+        var restored = RestoredTask.RecordOf(line, queue: null, sink.Queues);
         var nowMs = state.NowMs;
         var joined = restored.IsFollower ? FindJoined(restored.Definition) : null;
         restored = WithWatch(restored, joined);
@@ -262,7 +262,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     }
 
     /// <summary>Finds a task by its name in the file, even if the cluster has it under another name.</summary>
-    private TaskRecord? FindInCluster(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
+    private TaskRecord? FindInCluster(string name) => sink.FindByName(name) ?? _renamed.GetValueOrDefault(name);
 
     /// <summary>Makes the log refuse the command if this task of the cluster has changed in the meantime.</summary>
     private static void Expect(Restore command, TaskRecord task, bool isReplaced) => command.Expected.Add(
@@ -296,7 +296,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             && first.Definition.DelayMs == 0 && !first.Definition.IsManual;
         if (!hasFixedTimes)
             return null;
-        return _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, target.Calendars);
+        return _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, sink.Calendars);
     }
 
     /// <summary>

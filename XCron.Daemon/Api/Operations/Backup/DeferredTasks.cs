@@ -27,7 +27,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// about to be stored, so they count as task memory.
 /// </remarks>
 internal sealed partial class DeferredTasks(
-    StateAccess state, MemoryBudget budget, IImportTarget target, ChainImport chains) : IDisposable
+    StateAccess state, MemoryBudget budget, IImportSink sink, ChainImport chains) : IDisposable
 {
     /// <summary>The memory of one element in the lists of this class, which double when they are full.</summary>
     private const int EntryBytes = 128;
@@ -104,7 +104,7 @@ internal sealed partial class DeferredTasks(
         var isInChain = content.IsInChain;
         var holdsSlot = task.OpenRun is not null && RestoredTask.QueuesOfJobs(task).Any();
         var needsSlot = !holdsSlot && RestoredTask.HasWork(task)
-            && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
+            && sink.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
         var isExpiring = task is { Ledger: not null, ExpireAtMs: not 0 };
         var replaces = chains.FindReplaced(task) is not null;
         var importReplaces = chains.MayReplace;
@@ -118,7 +118,7 @@ internal sealed partial class DeferredTasks(
 
         // A line whose id is taken changes nothing, so it need not wait. In a chain it still gets an entry without a
         // record, because it links the tasks before and after it.
-        var existing = target.Find(new TaskId(task.TaskId));
+        var existing = sink.Find(new TaskId(task.TaskId));
         var isNew = existing is null;
         if (!isNew && !isInChain)
             return false;
@@ -178,7 +178,7 @@ internal sealed partial class DeferredTasks(
     public IEnumerable<DeferredTask> InOrder(bool isWholeBackup)
     {
         var predecessorIds = FindPredecessors();
-        foreach (var name in _followers.Keys.Where(name => isWholeBackup && target.FindByName(name) is null))
+        foreach (var name in _followers.Keys.Where(name => isWholeBackup && sink.FindByName(name) is null))
             predecessorIds.TryAdd(name, AbsentId);
         var units = FindReplacingUnits();
         var ranks = RankAll(units);
@@ -257,7 +257,7 @@ internal sealed partial class DeferredTasks(
     private ApiError? Reserve(long bytes)
     {
         // What a dry run has written counts as used, and an import may exceed the limit by SpareBytes.
-        var alsoUsedBytes = target.UncountedBytes - ImportBatch.SpareBytes(budget);
+        var alsoUsedBytes = sink.UncountedBytes - ImportBatch.SpareBytes(budget);
         return _memory.Add(bytes, alsoUsedBytes);
     }
 
@@ -354,7 +354,7 @@ internal sealed partial class DeferredTasks(
         var task = TaskRecordMessage.Parser.ParseFrom(entry.Record);
         if (entry.After is { } after)
         {
-            var idInCluster = target.FindByName(after)?.Id.Value ?? 0;
+            var idInCluster = sink.FindByName(after)?.Id.Value ?? 0;
             task.Predecessor = predecessorIds.GetValueOrDefault(after, idInCluster);
         }
 

@@ -20,7 +20,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// nothing, so an import that was interrupted can be repeated.
 /// </summary>
 internal sealed class FileImport(
-    StateAccess state, ApiSettings settings, MemoryBudget budget, TaskValidator validator, IImportTarget target,
+    StateAccess state, ApiSettings settings, MemoryBudget budget, TaskValidator validator, IImportSink sink,
     ImportReport report, ImportOptions options) : IDisposable
 {
     private static readonly ApiError MayLackOthers = ApiError.BadRequest(ImportRefusals.MayLackOthers);
@@ -28,10 +28,10 @@ internal sealed class FileImport(
     private static readonly ApiError LacksJob = ApiError.BadRequest(ImportRefusals.LacksJob);
 
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
-    private readonly ImportBatch _batch = new(settings, budget, target, report)
+    private readonly ImportBatch _batch = new(settings, budget, sink, report)
     {
-        Needs = new(state, budget, isDryRun: target is DryRunTarget),
-        ImportConflicts = new(state, target),
+        Needs = new(state, budget, isDryRun: sink is DryRunSink),
+        ImportConflicts = new(state, sink),
         MayUseAllSpareMemory = options.IsPaused,
         AcceptsDifferences = options.Replaces,
         NowMs = state.NowMs,
@@ -48,9 +48,9 @@ internal sealed class FileImport(
     private string[] _stillLost = [];
 
     private ChainImport Chains =>
-        field ??= new(state, target, _batch, report) { Pause = options.Replaces ? options.Pause : null };
+        field ??= new(state, sink, _batch, report) { Pause = options.Replaces ? options.Pause : null };
 
-    private DeferredTasks Deferred => field ??= new(state, budget, target, Chains);
+    private DeferredTasks Deferred => field ??= new(state, budget, sink, Chains);
 
     public async Task RunAsync(PipeReader file, CancellationToken cancellationToken)
     {
@@ -87,7 +87,7 @@ internal sealed class FileImport(
     /// </summary>
     private async Task SettleLossAsync()
     {
-        var hasWrittenAll = target is not DryRunTarget && !options.IsPart && report.Error is null;
+        var hasWrittenAll = sink is not DryRunSink && !options.IsPart && report.Error is null;
         var backupMs = _batch.ImportConflicts.BackupMs;
         var isBackup = backupMs != 0;
         if (!hasWrittenAll || !isBackup)

@@ -20,7 +20,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// the <see cref="ImportReport"/>. An item is the content of one line: a task, a queue, a calendar, a failed run or an
 /// entry of the journal.
 /// </summary>
-internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IImportTarget target, ImportReport report)
+internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IImportSink sink, ImportReport report)
     : IDisposable
 {
     public const int MaxItems = 1024;
@@ -84,7 +84,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// busy, but the queue does not count its slot. False for a task whose own long job already holds a slot.
     /// </summary>
     public bool NeedsSlotOfRefusedJob(TaskRecordMessage task) =>
-        target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 } queue
+        sink.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 } queue
         && _queuesOfRefusedJobs.Contains(queue.Name) && !RestoredTask.QueuesOfJobs(task).Any();
 
     /// <summary>Returns the error if the item can never be written, or null.</summary>
@@ -164,7 +164,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         await WriteAsync();
         if (_hasHistory && _hasCreated)
-            await target.ShowHistoryAsync();
+            await sink.ShowHistoryAsync();
         _hasCreated = false;
     }
 
@@ -219,10 +219,10 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         var spareBytes = AllowedSpareBytes();
 
         // What a dry run has written counts as used. Subtracting the spare bytes allows that much above the limit.
-        var error = _memory.Add(growthBytes, assumedBytes: target.UncountedBytes - spareBytes);
+        var error = _memory.Add(growthBytes, assumedBytes: sink.UncountedBytes - spareBytes);
         IReadOnlyList<int> codes = [];
         if (error is null)
-            (codes, error) = await target.WriteAsync(command);
+            (codes, error) = await sink.WriteAsync(command);
         _memory.ReleaseAll();
         _hasWritten = true;
         _hasHistory |= command.Items.Any(static item => item is { Failure: not null } or { Task.LastRun: not null });
@@ -246,7 +246,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         _hasCreated = true;
         if (item.Task is { } task)
         {
-            report.Warn(line, target.WarningsOf(task));
+            report.Warn(line, sink.WarningsOf(task));
             Needs.NoteCreated(task);
         }
 
@@ -267,13 +267,13 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     private void RejectTask(int code, RestoreItem item, long line)
     {
         var conflicting = ImportConflicts.Find(item.Task);
-        var record = RestoredTask.RecordOf(item.Task, queue: null, target.Queues);
+        var record = RestoredTask.RecordOf(item.Task, queue: null, sink.Queues);
         if (record is { IsWatched: true, NextDueMs: not 0 } && record.Definition.Type == TaskType.Periodic)
         {
             // The task also owes the times since the backup. If the backup is from Monday, and its conflicting task was
             // created on Thursday, these are the times until Thursday. Without a conflicting task, they are those until
             // now.
-            var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
+            var due = new ScheduleCache().FindDueTimes(record, sink.Calendars);
             record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, conflicting?.CreateTimeMs ?? NowMs));
         }
 
@@ -290,5 +290,5 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// The log has found other bytes under this id, but they may differ only in the case of header names.
     /// </summary>
     private bool ExistsWithSameDefinition(TaskRecordMessage task) =>
-        target.Find(new TaskId(task.TaskId)) is { } known && SameDefinition.Is(task.Definition.Span, known.Definition);
+        sink.Find(new TaskId(task.TaskId)) is { } known && SameDefinition.Is(task.Definition.Span, known.Definition);
 }

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// Tuesday, before the backup was restored. Usually both tasks have the same name. If the application was upgraded or
 /// rolled back across a rename, one task has the former name of the other.
 /// </summary>
-internal sealed class ImportConflicts(StateAccess state, IImportTarget target)
+internal sealed class ImportConflicts(StateAccess state, IImportSink sink)
 {
     // The ids of the periodic tasks that were read from the file so far, and the names of those that are in a set. A
     // task with one of these ids does not conflict, whatever name it has by now.
@@ -47,7 +47,7 @@ internal sealed class ImportConflicts(StateAccess state, IImportTarget target)
     {
         var definition = task.Definition.View;
         var isNamedPeriodic = definition.Type == TaskType.Periodic && definition.Name.Length > 0;
-        if (isNamedPeriodic && target.FindByName(definition.Name) is { } sameName)
+        if (isNamedPeriodic && sink.FindByName(definition.Name) is { } sameName)
             return IsPeriodicAndNotFromFile(sameName) ? sameName : null;
         return FindRenamed(task);
     }
@@ -62,15 +62,15 @@ internal sealed class ImportConflicts(StateAccess state, IImportTarget target)
             return null;
 
         // If the cluster has the name or the id of the task, no task under another name stands for it.
-        if (target.FindByName(definition.Name) is not null || target.Find(new TaskId(task.TaskId)) is not null)
+        if (sink.FindByName(definition.Name) is not null || sink.Find(new TaskId(task.TaskId)) is not null)
             return null;
 
         var set = SetOf(definition);
 
         // The file has "pay". The cluster may have "charge", which was renamed from "pay". Or the file has "charge",
         // renamed from "pay", and the cluster has "pay" after a rollback.
-        var withNewerName = TasksByFormerName(set)[definition.Name].Select(target.Find);
-        var withOlderName = task.FormerName.Length == 0 ? null : target.FindByName(task.FormerName);
+        var withNewerName = TasksByFormerName(set)[definition.Name].Select(sink.Find);
+        var withOlderName = task.FormerName.Length == 0 ? null : sink.FindByName(task.FormerName);
         return withNewerName.Prepend(withOlderName).OfType<TaskRecord>()
             .FirstOrDefault(candidate => CanBeRenamedConflict(candidate, set));
     }

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// Counts what the tasks of an import will send, for its response. A backup has tasks that were deleted since, such as
 /// the timeouts of orders that were paid, and the person who restores it must see that first.
 /// </summary>
-internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IImportTarget target, bool isPaused)
+internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IImportSink sink, bool isPaused)
 {
     private readonly DuePlanner _planner = new(settings.MisfireThreshold, settings.ExpireAtMs);
     private readonly ScheduleCache _schedules = new();
@@ -61,10 +61,10 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
 
     private void CountIfSent(TaskRecordMessage task, long nowMs, OverdueList overdue)
     {
-        var isQueuePaused = target.Queues.Of(task.Definition.Span) is { Limits.IsPaused: true };
+        var isQueuePaused = sink.Queues.Of(task.Definition.Span) is { Limits.IsPaused: true };
         if (isQueuePaused || !RestoredTask.StartsAtOnce(task, nowMs))
             return;
-        var scheduledMs = FindTimeSentNow(RestoredTask.RecordOf(task, queue: null, target.Queues), nowMs);
+        var scheduledMs = FindTimeSentNow(RestoredTask.RecordOf(task, queue: null, sink.Queues), nowMs);
         if (scheduledMs != 0)
             overdue.Add(task, scheduledMs);
     }

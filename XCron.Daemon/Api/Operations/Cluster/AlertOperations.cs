@@ -97,7 +97,7 @@ internal sealed class ListAlertsOperation(
         };
     }
 
-    private static SentAlert MessageOf(RecordAlert message, IReadOnlyList<AlertTarget> targets) => new()
+    private static SentAlert MessageOf(RecordAlert message, IReadOnlyList<AlertDestination> targets) => new()
     {
         Time = new Moment(message.SentMs),
         Address = targets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
@@ -154,7 +154,8 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
             Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),
         };
 
-        bool IsVisible(AlertTarget target) => prefix is null || (target.Prefix is { } own && prefix.Covers(own.Text));
+        bool IsVisible(AlertDestination target) =>
+            prefix is null || (target.Prefix is { } own && prefix.Covers(own.Text));
     }
 }
 

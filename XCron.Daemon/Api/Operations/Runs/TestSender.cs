@@ -16,5 +16,5 @@ internal sealed record TestSender
     }
 
     /// <summary>The alert addresses in the order of the configuration. They can change, so ask once per call.</summary>
-    public required Func<IReadOnlyList<AlertTarget>> AlertTargets { get; init; }
+    public required Func<IReadOnlyList<AlertDestination>> AlertTargets { get; init; }
 }

@@ -11,7 +11,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>Where an import writes: to the log, or in a dry run to a copy of the state.</summary>
-internal interface IImportTarget
+internal interface IImportSink
 {
     /// <summary>The queues, including those that were written.</summary>
     QueueTable Queues { get; }
@@ -38,7 +38,7 @@ internal interface IImportTarget
 }
 
 /// <summary>Writes to the log.</summary>
-internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : IImportTarget
+internal sealed class LogSink(StateAccess state, WarningLog warningLog) : IImportSink
 {
     public QueueTable Queues => state.Tasks.Queues;
 
@@ -70,11 +70,11 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
 /// Applies the items to a copy, by the rules of the log. So it finds what the real import would refuse. It needs the
 /// memory that the real import would need, and stops at the same limit.
 /// </summary>
-internal sealed class DryRunTarget : IImportTarget
+internal sealed class DryRunSink : IImportSink
 {
     private readonly RestoreTrial _trial;
 
-    public DryRunTarget(StateAccess state)
+    public DryRunSink(StateAccess state)
     {
         _trial = new RestoreTrial(state.Tasks);
         using var view = state.Tasks.View();

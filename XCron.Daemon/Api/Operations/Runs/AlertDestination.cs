@@ -7,5 +7,5 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// <param name="Hash">Identifies the address in the state.</param>
 /// <param name="Prefix">The names of the tasks that the address is limited to, or null.</param>
 /// <param name="Test">Sends a test message. Its result is null if there were too many tests.</param>
-internal sealed record AlertTarget(
+internal sealed record AlertDestination(
     string Name, ulong Hash, NamePrefix? Prefix, Func<CancellationToken, Task<CallbackTest?>> Test);
