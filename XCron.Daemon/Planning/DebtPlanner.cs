@@ -10,15 +10,15 @@ namespace XCron.Daemon.Planning;
 
 /// <summary>
 /// Computes which due times of a watched task become debts. The applier has no time zones, so a command must list these
-/// times. To <em>name</em> a time means to list it in a command. Only proposers use these pure functions.
+/// times. To <em>register</em> a time means to list it in a command. Only proposers use these pure functions.
 /// </summary>
 /// <remarks>
-/// For example, a node is down from Monday to Tuesday. Its next claim runs Tuesday and skips Monday. That claim names
-/// both days, so the task still owes Monday.
+/// For example, a node is down from Monday to Tuesday. Its next claim runs Tuesday and skips Monday. That claim
+/// registers both days, so the task still owes Monday.
 /// <para>
-/// Invariant: each due time before a task's next due time is named, because every command that moves the next due time
-/// names what it passes, in the same log entry. If a task does not move, for whatever reason, <c>DebtWatch</c> names
-/// its times. Nothing is kept outside the log, so a crash of any node loses no debt.
+/// Invariant: each due time before a task's next due time is registered, because every command that moves the next due
+/// time registers what it passes, in the same log entry. If a task does not move, for whatever reason, <c>DebtWatch</c>
+/// registers its times. Nothing is kept outside the log, so a crash of any node loses no debt.
 /// </para>
 /// </remarks>
 internal static class DebtPlanner
@@ -33,15 +33,16 @@ internal static class DebtPlanner
         {
             // With in_order, later times wait behind the claimed one and are owed too, so all times up to now count.
             var untilMs = task.Ordering.ListsOldestDebts ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
-            claim.Owed = NamePassed(task, DuePlanner.DueTimesOf(task, spec, schedule), untilMs, claim.MissedUntilMs);
+            claim.Owed =
+                RegisterPassed(task, DuePlanner.DueTimesOf(task, spec, schedule), untilMs, claim.MissedUntilMs);
         }
         else if (claim.Action == ClaimAction.Replan)
         {
             // A new calendar changes the due times. So the debts that have had no run are dropped, and the times of the
-            // new plan are named instead.
+            // new plan are registered instead.
             var kept = ledger with { NextOwedMs = 0, Debts = KeptByReplan(task, ledger) };
             var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = kept };
-            claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, spec, schedule), nowMs) ?? new OwedTimes();
+            claim.Owed = Register(replanned, DuePlanner.DueTimesOf(task, spec, schedule), nowMs) ?? new OwedTimes();
 
             // The replan skips a run that the calendar has moved into the past. The task still owes that time.
             if (claim.Missed > 0)
@@ -51,26 +52,26 @@ internal static class DebtPlanner
         return claim;
     }
 
-    /// <summary>The due times up to a given time that are not named yet, or null if there are none.</summary>
+    /// <summary>The due times up to a given time that are not registered yet, or null if there are none.</summary>
     /// <param name="task">The task, which need not be watched.</param>
     /// <param name="due">The due times of the task. If this is null, only its next due time is known.</param>
-    /// <param name="untilMs">The last time to name.</param>
-    public static OwedTimes? Name(TaskRecord task, DueTimes? due, long untilMs)
+    /// <param name="untilMs">The last time to register.</param>
+    public static OwedTimes? Register(TaskRecord task, DueTimes? due, long untilMs)
     {
         if (task is { Ordering.ListsOldestDebts: true, NextDueMs: not 0 } && due is not null)
-            return NameOldest(task, task.Ledger!, due, untilMs);
+            return RegisterOldest(task, task.Ledger!, due, untilMs);
 
-        // All times before NextOwedMs are named already.
+        // All times before NextOwedMs are registered already.
         if (task is not { Ledger: { } ledger, NextDueMs: not 0 } || ledger.NextOwedMs > untilMs)
             return null;
 
-        var firstMs = FirstUnnamed(task, ledger, due);
+        var firstMs = FirstUnregistered(task, ledger, due);
         if (firstMs == 0 || firstMs > untilMs)
             return null;
 
         // With only_latest, a later success counts for all earlier times, so the times in between need no debts.
         if (due is null || firstMs == untilMs || ledger.Spec.OnlyLatest)
-            return NameFirstAndLast(due, firstMs, untilMs);
+            return RegisterFirstAndLast(due, firstMs, untilMs);
 
         // A ledger lists only the newest times. The older times are summed up.
         var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
@@ -81,16 +82,17 @@ internal static class DebtPlanner
     }
 
     /// <summary>
-    /// Like <see cref="Name"/>, but also names the dismissed times at the start of a skip. The task does not owe them,
-    /// but its followers may. They must be computed, because a dismissal with <c>until</c> stores only its end.
+    /// Like <see cref="Register"/>, but also registers the dismissed times at the start of a skip. The task does not
+    /// owe them, but its followers may. They must be computed, because a dismissal with <c>until</c> stores only its
+    /// end.
     /// </summary>
     /// <param name="task">The task, which need not be watched.</param>
     /// <param name="due">The due times of the task, or null if they cannot be computed.</param>
-    /// <param name="untilMs">The last time to name.</param>
+    /// <param name="untilMs">The last time to register.</param>
     /// <param name="skippedMs">The last time that the command skips, or 0.</param>
-    public static OwedTimes? NamePassed(TaskRecord task, DueTimes? due, long untilMs, long skippedMs)
+    public static OwedTimes? RegisterPassed(TaskRecord task, DueTimes? due, long untilMs, long skippedMs)
     {
-        var owed = Name(task, due, untilMs);
+        var owed = Register(task, due, untilMs);
         var timeMs = task.NextDueMs;
         var skipBeginsWithDismissed = timeMs <= skippedMs && task.Skips(timeMs);
         if (!skipBeginsWithDismissed)
@@ -108,11 +110,11 @@ internal static class DebtPlanner
     }
 
     /// <summary>
-    /// The future times that a dismissal with <c>until</c> covers, as far as a ledger has room for them. They are named
-    /// for the task's followers. Null if no follower needs them now. The followers of a task with in_order get these
-    /// times later, when the schedule skips them.
+    /// The future times that a dismissal with <c>until</c> covers, as far as a ledger has room for them. They are
+    /// registered for the task's followers. Null if no follower needs them now. The followers of a task with in_order
+    /// get these times later, when the schedule skips them.
     /// </summary>
-    public static OwedTimes? NameComing(TaskRecord task, DueTimes? due, long nowMs, long untilMs)
+    public static OwedTimes? RegisterComing(TaskRecord task, DueTimes? due, long nowMs, long untilMs)
     {
         if (due is null || task is not { Ledger.Spec.OnlyLatest: false, IsInOrder: false, Followers.IsEmpty: false })
             return null;
@@ -136,8 +138,8 @@ internal static class DebtPlanner
         ? new() { FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs) }
         : null;
 
-    /// <summary>The first due time that no command has named yet, or 0 if none is known.</summary>
-    private static long FirstUnnamed(TaskRecord task, Ledger ledger, DueTimes? due)
+    /// <summary>The first due time that no command has registered yet, or 0 if none is known.</summary>
+    private static long FirstUnregistered(TaskRecord task, Ledger ledger, DueTimes? due)
     {
         var namedUntilMs = Math.Max(ledger.NextOwedMs - 1, Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs));
         if (namedUntilMs < task.NextDueMs)
@@ -145,7 +147,7 @@ internal static class DebtPlanner
         return due?.NextAfter(namedUntilMs) ?? 0;
     }
 
-    private static OwedTimes NameFirstAndLast(DueTimes? due, long firstMs, long untilMs)
+    private static OwedTimes RegisterFirstAndLast(DueTimes? due, long firstMs, long untilMs)
     {
         var owed = new OwedTimes();
         Add(owed, firstMs);
@@ -162,10 +164,11 @@ internal static class DebtPlanner
         ledger.Debts.RemoveAll(debt => DebtRules.IsReplanned(task, debt));
 
     /// <summary>
-    /// With in_order, the ledger lists the oldest times, because they run first. So this names the times after those
-    /// that are listed, as far as the ledger has room. Of the rest, it only counts those whose done_within has passed.
+    /// With in_order, the ledger lists the oldest times, because they run first. So this registers the times after
+    /// those that are listed, as far as the ledger has room. Of the rest, it only counts those whose done_within has
+    /// passed.
     /// </summary>
-    private static OwedTimes NameOldest(TaskRecord task, Ledger ledger, DueTimes due, long nowMs)
+    private static OwedTimes RegisterOldest(TaskRecord task, Ledger ledger, DueTimes due, long nowMs)
     {
         // Begin with the next due time. If that is listed or settled, begin after the last listed time that is due.
         // Debt is a struct, so lastListed has the time 0 if there is none.

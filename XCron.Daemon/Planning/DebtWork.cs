@@ -22,7 +22,7 @@ internal static class DebtWork
     /// <summary>With up to this many debts each, a thousand tasks are not more work than one full command.</summary>
     private const int Few = MaxPerCommand / 1000;
 
-    /// <summary>The debts that a task lists, and those that the command names for it.</summary>
+    /// <summary>The debts that a task lists, and those that the command registers for it.</summary>
     public static int Of(TaskRecord task, OwedTimes? owed) =>
         (task.Ledger?.Count ?? 0) + (owed?.Times.Sum(static even => 1 + (int)even.More) ?? 0);
 

@@ -79,19 +79,19 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
     {
         var watch = new WatchTask { TaskId = task.Id.Value, Revision = task.Revision };
 
-        // There are times to name only if the next due time has passed without a claim, as in a pause. After a change
-        // of its calendar, they are left to the claim that plans the task again.
+        // There are times to register only if the next due time has passed without a claim, as in a pause. After a
+        // change of its calendar, they are left to the claim that plans the task again.
         if (task.NextDueMs == 0 || task.NextDueMs > nowMs || tasks.Calendars.IsOutdated(task))
             return watch;
         var due = _schedules.FindDueTimes(task, tasks.Calendars);
-        watch.Owed = DebtPlanner.Name(task, due, nowMs);
+        watch.Owed = DebtPlanner.Register(task, due, nowMs);
 
         // A node that lacks the time zone knows only the next due time. It leaves NextOwedMs at 0, so that the task is
         // checked again later.
         if (due is null)
             return watch;
 
-        // The first time that is not named yet, or LastDueMs if the schedule has no more.
+        // The first time that is not registered yet, or LastDueMs if the schedule has no more.
         var nextMs = due.NextAfter(nowMs);
         watch.NextOwedMs = nextMs == 0 ? UnixTime.LastDueMs : nextMs;
         return watch;

@@ -349,7 +349,7 @@ internal sealed class Succession
         // replaced task has failed on Tuesday and the restored task still owes Monday, Monday must be listed first.
         // From here on, restored.Ledger can have more debts than backupLedger.
         if (restored is { Ordering.ListsOldestDebts: true, IsFollower: false })
-            restored = DebtRules.AddDebts(restored, DebtPlanner.Name(restored, _dueTimesOf(restored), _nowMs));
+            restored = DebtRules.AddDebts(restored, DebtPlanner.Register(restored, _dueTimesOf(restored), _nowMs));
 
         var debts = restored.Ledger!.Debts.Where(debt => !IsLeftToReplaced(debt))
             .ToDictionary(static debt => debt.ScheduledMs);

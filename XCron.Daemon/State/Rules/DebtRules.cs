@@ -9,9 +9,9 @@ namespace XCron.Daemon.State.Rules;
 
 /// <summary>
 /// How the debts in a task's ledger begin and end. The state cannot compute due times, so commands list them, which is
-/// called naming them. For example, a claim names Monday 00:00, and Monday becomes a debt. With done_within of six
-/// hours, the debt becomes outstanding at 06:00. It ends when a run for Monday succeeds, or a person dismisses Monday.
-/// What depends on only_latest is in <see cref="IDebtModel"/>. The command handlers, <c>Chains</c> and
+/// called registering them. For example, a claim registers Monday 00:00, and Monday becomes a debt. With done_within of
+/// six hours, the debt becomes outstanding at 06:00. It ends when a run for Monday succeeds, or a person dismisses
+/// Monday. What depends on only_latest is in <see cref="IDebtModel"/>. The command handlers, <c>Chains</c> and
 /// <c>RecordChange</c> call these pure functions, and raise the revision themselves.
 /// </summary>
 internal static class DebtRules
@@ -56,17 +56,17 @@ internal static class DebtRules
             ? debt with { DeadlineMs = debt.ScheduledMs + spec.WithinMs }
             : debt);
 
-        // Setting NextOwedMs back lets the next due times be named again. That is always safe.
+        // Setting NextOwedMs back lets the next due times be registered again. That is always safe.
         return task with { Ledger = Limit(ledger with { Spec = spec, NextOwedMs = 0 }, [.. debts]) };
     }
 
-    /// <summary>Makes debts of the due times that a command lists. Naming a time twice changes nothing.</summary>
+    /// <summary>Makes debts of the due times that a command lists. Registering a time twice changes nothing.</summary>
     public static TaskRecord AddDebts(TaskRecord task, OwedTimes? owed)
     {
         if (task.Ledger is not { } ledger || owed is null)
             return task;
 
-        // Most claims name one time. The room for it saves a second copy of a full ledger.
+        // Most claims register one time. The room for it saves a second copy of a full ledger.
         var debts = new List<Debt>(ledger.Count + 1);
         debts.AddRange(ledger.Debts.AsSpan());
         if (owed.Older is { } older && older.FirstMs > Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs))
@@ -128,7 +128,7 @@ internal static class DebtRules
         return task with { Ledger = Limit(ledger, [.. debts]) };
     }
 
-    /// <summary>After a change of the calendar, the named times replace the debts that have no run yet.</summary>
+    /// <summary>After a change of the calendar, the registered times replace the debts that have no run yet.</summary>
     public static TaskRecord Replan(TaskRecord task, OwedTimes? owed, long nowMs)
     {
         if (task.Ledger is not { } ledger || owed is null)
@@ -143,8 +143,8 @@ internal static class DebtRules
     }
 
     /// <summary>
-    /// Drops the debts after the last due time of a schedule. They were named during a pause or by a wrong clock, and
-    /// will never be due.
+    /// Drops the debts after the last due time of a schedule. They were registered during a pause or by a wrong clock,
+    /// and will never be due.
     /// </summary>
     public static TaskRecord EndSchedule(TaskRecord task, long lastMs, long nowMs, ClusterVersion version)
     {
@@ -285,9 +285,9 @@ internal static class DebtRules
     }
 
     /// <summary>
-    /// Whether a dismissed time will never be named again, so that the ledger can drop its entry. For example, a person
-    /// dismisses Tuesday on Monday. The entry must stay until the schedule has passed Tuesday. Otherwise, Tuesday's
-    /// claim would make it a debt again.
+    /// Whether a dismissed time will never be registered again, so that the ledger can drop its entry. For example, a
+    /// person dismisses Tuesday on Monday. The entry must stay until the schedule has passed Tuesday. Otherwise,
+    /// Tuesday's claim would make it a debt again.
     /// </summary>
     private static bool CanDropDismissal(TaskRecord task, Debt debt, ClusterVersion version)
     {
@@ -377,7 +377,7 @@ internal static class DebtRules
 
     /// <summary>
     /// Notes in a new debt the runs that its time has already had. Returns null if they have settled the time. For
-    /// example, Monday was a day off and a person ran it by hand. A new calendar then names Monday.
+    /// example, Monday was a day off and a person ran it by hand. A new calendar then registers Monday.
     /// </summary>
     private static Debt? WithEarlierRuns(RecordRunsView view, Debt debt)
     {

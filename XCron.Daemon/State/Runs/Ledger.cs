@@ -7,8 +7,8 @@ namespace XCron.Daemon.State.Runs;
 /// The due times that a watched task still owes. A task is watched if it has done_within, or follows the successes of a
 /// watched task. <c>DebtRules</c> changes the ledger. Immutable. A time of 0 means none.
 /// <para>
-/// The state cannot compute due times, so commands bring them along. A due time is "named" once a command has added it
-/// as a debt. The ledger lists a limited number of debts. Beyond that, it only counts the oldest times
+/// The state cannot compute due times, so commands bring them along. A due time is "registered" once a command has
+/// added it as a debt. The ledger lists a limited number of debts. Beyond that, it only counts the oldest times
 /// (<see cref="OlderCount"/>), or with in_order the newest (<see cref="LaterCount"/>).
 /// </para>
 /// </summary>
@@ -39,9 +39,9 @@ internal sealed record Ledger
     public long DismissedUntilMs { get; init; }
 
     /// <summary>
-    /// All due times before this time are named already, for example during a pause. The value matters only while it is
-    /// later than the task's next due time. Setting it back is always safe, because naming a time twice changes
-    /// nothing.
+    /// All due times before this time are registered already, for example during a pause. The value matters only while
+    /// it is later than the task's next due time. Setting it back is always safe, because registering a time twice
+    /// changes nothing.
     /// </summary>
     public long NextOwedMs { get; init; }
 
@@ -177,7 +177,7 @@ internal enum DebtState
     Outstanding = 1,
 
     /// <summary>
-    /// The time owes nothing. The entry stays until the schedule has passed it, so that it is not named again.
+    /// The time owes nothing. The entry stays until the schedule has passed it, so that it is not registered again.
     /// </summary>
     Dismissed = 2,
 }

@@ -274,7 +274,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             // created on Thursday, these are the times until Thursday. Without a conflicting task, they are those until
             // now.
             var due = new ScheduleCache().FindDueTimes(record, sink.Calendars);
-            record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, conflicting?.CreateTimeMs ?? NowMs));
+            record = DebtRules.AddDebts(record, DebtPlanner.Register(record, due, conflicting?.CreateTimeMs ?? NowMs));
         }
 
         var view = TaskRunsView.WithoutFailureLog(record);

@@ -58,7 +58,7 @@ internal sealed class DismissalBuilder
             NowMs = nowMs,
 
             // The ledger of a paused task lists a time only at its deadline, but a person can dismiss it earlier.
-            Owed = DebtPlanner.Name(task, _due, nowMs),
+            Owed = DebtPlanner.Register(task, _due, nowMs),
             RunsFollowers = wish.RunsFollowers,
         };
         Check = new DismissalCheck(state, view, Command);
@@ -75,7 +75,7 @@ internal sealed class DismissalBuilder
         // that are dismissed from now on, because some followers owe them.
         var changesFutureTimes = Command.UntilMs != 0 && Math.Max(Command.UntilMs, view.DismissedUntilMs) > nowMs;
         if (changesFutureTimes)
-            Command.Coming = DebtPlanner.NameComing(task, _due, nowMs, Command.UntilMs);
+            Command.Coming = DebtPlanner.RegisterComing(task, _due, nowMs, Command.UntilMs);
 
         Command.Due = PausedTimes.Dismiss(state, task, Command);
 

@@ -74,7 +74,7 @@ internal static class PassedTimes
         update.Skipped = count == 0 ? null : new SkippedTimes { FirstMs = firstMs, LastMs = lastMs, Count = count };
 
         // A watched task owes its passed times, whether they are kept or skipped.
-        update.Owed = DebtPlanner.NamePassed(record, oldTimes, update.NowMs, lastMs);
+        update.Owed = DebtPlanner.RegisterPassed(record, oldTimes, update.NowMs, lastMs);
 
         long Before(long timeMs) => timeMs == firstMs ? 0 : oldTimes!.Latest(firstMs, timeMs - 1);
     }

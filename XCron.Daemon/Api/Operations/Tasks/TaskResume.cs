@@ -142,7 +142,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             var due = DuePlanner.DueTimesOf(record, spec, schedule);
             ReplaceDue(resume, due, missed.LastMs, settings);
             resume.Plan = calendar?.Use(record.Plan!, missed.LastMs);
-            resume.Owed = DebtPlanner.NamePassed(record, due, missed.LastMs, missed.LastMs);
+            resume.Owed = DebtPlanner.RegisterPassed(record, due, missed.LastMs, missed.LastMs);
             resume.Skipped = missed;
             resume.UnresolvedMs.Add(MissedPlanner.OfResume(resume, record, due));
         }

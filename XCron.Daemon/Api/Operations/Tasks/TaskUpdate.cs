@@ -178,7 +178,9 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         // Preview drops the real links of the task. They are put back, because the times are named for its followers.
         var after = UpdateTaskHandler.Preview(record, update, tasks.Version) with { Links = record.Links };
         var due = after.NextDueMs == 0 ? null : new ScheduleCache().FindDueTimes(after, validator.Calendars);
-        return due is null ? new() : DebtPlanner.NameComing(after, due, Math.Max(nowMs, after.NextDueMs - 1), untilMs);
+        return due is null
+            ? new()
+            : DebtPlanner.RegisterComing(after, due, Math.Max(nowMs, after.NextDueMs - 1), untilMs);
     }
 
     /// <summary>
