@@ -121,7 +121,7 @@ internal sealed class ApiHost
 
     public ApiEndpoints Endpoints { get; }
 
-    public RateFigures? Rates { get; set; }
+    public RateStats? Rates { get; set; }
 
     /// <summary>What creates are refused with.</summary>
     public ApiError? NoMemory { get; set; }

@@ -72,7 +72,7 @@ internal sealed class ClusterEndpointTests
     [Test]
     public async Task The_rates_are_told_a_second_with_the_time_they_were_counted_over()
     {
-        _host.Rates = new RateFigures(60.0001)
+        _host.Rates = new RateStats(60.0001)
         {
             Created = 0.5, Deleted = 0.25, RunsOk = 10.0 / 3, RunsFailed = 1, RunsSkipped = 0, Retries = 2,
         };

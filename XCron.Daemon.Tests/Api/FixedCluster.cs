@@ -16,7 +16,7 @@ internal sealed class FixedCluster : IClusterView
 
     public Guid? ClusterId { get; } = new(Id);
 
-    public ClusterFigures Read() => new()
+    public ClusterStats Read() => new()
     {
         ClusterId = ClusterId,
         Self = new NodeId(1),
@@ -46,7 +46,7 @@ internal sealed class FixedCluster : IClusterView
         ],
     };
 
-    public Task<ClusterFigures> AskAsync(CancellationToken cancellationToken) => Task.FromResult(Read());
+    public Task<ClusterStats> AskAsync(CancellationToken cancellationToken) => Task.FromResult(Read());
 
     public string? HostOf(NodeId id) => Read().Members.FirstOrDefault(member => member.Id == id)?.Host;
 }

@@ -9,7 +9,7 @@ internal sealed class StateCheckerTests
 {
     private const long LimitBytes = 1_000_000;
 
-    private static readonly MemoryFigures Right =
+    private static readonly MemoryStats Right =
         new(CountedBytes: 900_000, ReservedBytes: 500_000, HeldBytes: 400_000);
 
     private readonly History _history = new(new VirtualTime());
@@ -31,7 +31,7 @@ internal sealed class StateCheckerTests
     [Test]
     public void More_pages_than_after_a_recount_are_right_if_they_are_counted()
     {
-        _history.Samples.Add(new StateSample(1, new MemoryFigures(1_200_000, 500_000, 700_000), Right));
+        _history.Samples.Add(new StateSample(1, new MemoryStats(1_200_000, 500_000, 700_000), Right));
 
         Assert.That(Judge(), Is.Empty);
     }

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <param name="AtMs">When it was taken.</param>
 /// <param name="Live">The memory of the state.</param>
 /// <param name="Recounted">The memory of a new state that has loaded its snapshot.</param>
-internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures Recounted)
+internal sealed record StateSample(long AtMs, MemoryStats Live, MemoryStats Recounted)
 {
     /// <summary>What the snapshot has that the release of the cluster version would stop at.</summary>
     public IReadOnlyList<string> UnknownFields { get; init; } = [];
@@ -30,7 +30,7 @@ internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures 
         var loaded = new SchedulerState();
         using var stream = new MemoryStream(snapshot);
         await loaded.RestoreAsync(stream, CancellationToken.None);
-        return new StateSample(atMs, MemoryFigures.Of(state), MemoryFigures.Of(loaded))
+        return new StateSample(atMs, MemoryStats.Of(state), MemoryStats.Of(loaded))
         {
             UnknownFields = state.Version > ClusterVersions.Floor ? [] : ReleasedFields.OfFloor.UnknownIn(snapshot),
         };
@@ -41,14 +41,14 @@ internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures 
 /// <param name="CountedBytes">What the product counts.</param>
 /// <param name="ReservedBytes">The part of it for later runs, which covers nothing that is there.</param>
 /// <param name="HeldBytes">The size of the pages, indexes and objects in the store.</param>
-internal sealed record MemoryFigures(long CountedBytes, long ReservedBytes, long HeldBytes)
+internal sealed record MemoryStats(long CountedBytes, long ReservedBytes, long HeldBytes)
 {
     private static readonly long EmptyBytes = StoreBytesOf(new SchedulerState());
 
     /// <summary>This hardly depends on how the tasks are spread over pages.</summary>
     public long UncountedBytes => HeldBytes + ReservedBytes - CountedBytes;
 
-    public static MemoryFigures Of(SchedulerState state) =>
+    public static MemoryStats Of(SchedulerState state) =>
         new(state.TaskBytes, Census.RecordsOf(state).Sum(TaskGrowth.Of), StoreBytesOf(state) - EmptyBytes);
 
     /// <summary>A freeze refers to the store. Other freezes keep old pages only while a snapshot is written.</summary>

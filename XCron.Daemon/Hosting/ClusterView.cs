@@ -132,16 +132,16 @@ internal sealed class ClusterView(
         Condition = ReadOwnCondition(),
     };
 
-    public ClusterFigures Read() => raft.Status is { } status ? ClusterFiguresOf(status, poll.Answers) : Unknown();
+    public ClusterStats Read() => raft.Status is { } status ? ClusterStatsOf(status, poll.Answers) : Unknown();
 
-    public async Task<ClusterFigures> AskAsync(CancellationToken cancellationToken)
+    public async Task<ClusterStats> AskAsync(CancellationToken cancellationToken)
     {
         if (raft.Status is not { } status)
             return Unknown();
 
         var results = await Task.WhenAll(status.Membership.Members.Where(member => member.Id != status.Self)
             .Select(member => poll.AskAsync(member, Patience, cancellationToken)));
-        return ClusterFiguresOf(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
+        return ClusterStatsOf(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
 
     private static BackupCondition ConditionOf(NodeBackups backups)
@@ -251,7 +251,7 @@ internal sealed class ClusterView(
         };
     }
 
-    private ClusterFigures Unknown() => new()
+    private ClusterStats Unknown() => new()
     {
         Self = raft.Self,
         Leader = NodeId.None,
@@ -270,14 +270,14 @@ internal sealed class ClusterView(
         return takesNoPart && raft.WhyNotReady is { } why ? (_options.Self, why) : null;
     }
 
-    private ClusterFigures ClusterFiguresOf(RaftStatus status, IEnumerable<PeerAnswer> others)
+    private ClusterStats ClusterStatsOf(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
         var own = new PeerAnswer(status.Self, ReadOwnStatus(new()), OwnOffset, TimeSpan.Zero)
         {
             IsApiGuarded = settings.Current.IsApiGuarded,
         };
         var answers = others.Append(own).ToDictionary(static answer => answer.Id);
-        MemberFigures[] members = [.. status.Membership.Members.Select(member => FiguresOf(status, member, answers))];
+        MemberStats[] members = [.. status.Membership.Members.Select(member => FiguresOf(status, member, answers))];
 
         // A link is broken if calls fail although the called node is up.
         var broken =
@@ -287,7 +287,7 @@ internal sealed class ClusterView(
             let error = LinkErrorOf(answers.GetValueOrDefault(caller.Id), called.Id)
             where error is { Length: > 0 }
             select new BrokenLink { From = caller.Host, To = called.Host, Error = error };
-        return new ClusterFigures
+        return new ClusterStats
         {
             ClusterId = status.Membership.ClusterId,
             Self = status.Self,
@@ -325,10 +325,10 @@ internal sealed class ClusterView(
     private static string? LinkErrorOf(PeerAnswer? caller, NodeId called) =>
         caller?.Reply.Condition?.Links.GetValueOrDefault(called.Value);
 
-    private MemberFigures FiguresOf(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
+    private MemberStats FiguresOf(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
     {
         var condition = answers.GetValueOrDefault(member.Id)?.Reply.Condition;
-        return new MemberFigures(member.Id, ResponseOf(status, member, answers), condition)
+        return new MemberStats(member.Id, ResponseOf(status, member, answers), condition)
         {
             Presence = _silences.Of(member.Id),
             FollowsLog = condition?.FollowsLog ?? Renews(member.Id),

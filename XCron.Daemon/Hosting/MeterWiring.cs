@@ -87,7 +87,7 @@ internal static class MeterWiring
             () => alerts.Sent);
     }
 
-    public static void Observe(DaemonMetrics metrics, WatchedFigures watched)
+    public static void Observe(DaemonMetrics metrics, WatchedStats watched)
     {
         metrics.ObserveByTag(
             "xcron.task.last_success_timestamp", "s", "When the latest success of a task with done_within has ended.",

@@ -230,7 +230,7 @@ internal sealed class Scheduler : IAsyncDisposable
         if (_history is not null)
             MeterWiring.Observe(metrics, _history.Writer);
         if (_options.Get(Settings.TaskMetrics))
-            MeterWiring.Observe(metrics, new WatchedFigures(_state));
+            MeterWiring.Observe(metrics, new WatchedStats(_state));
     }
 
     public void DropTokens() => _firingOptions.Sender.Accounts.DropTokens();

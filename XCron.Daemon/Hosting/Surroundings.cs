@@ -60,7 +60,7 @@ internal sealed record Surroundings
     /// <inheritdoc cref="NodeTls.Needed"/>
     public Func<IEnumerable<CertificateTerm>> Certificates { get; init; } = static () => [];
 
-    public Func<RateFigures?> Rates { get; init; } = static () => null;
+    public Func<RateStats?> Rates { get; init; } = static () => null;
 
     public Action<string, int> RequestFinished { get; init; } = static (_, _) => { };
 

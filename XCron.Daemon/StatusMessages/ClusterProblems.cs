@@ -271,7 +271,7 @@ internal static class ClusterProblems
         Say("The memory for tasks is nearly full", "任务内存即将用尽", DetailOf(found, "Tasks use", "")).FreeMemory()) with
     {
         EndTitle = static _ => new("The memory for tasks has room again", "任务内存已恢复充足"),
-        Figures = FiguresOfMemory,
+        Figures = StatsOfMemory,
         Subject = static _ => null,
         Causes = [new(WritesRefused, static (cause, _) => cause.Detail == Findings.OfMemory)],
         Reporter = Reporter.Watcher,
@@ -358,7 +358,7 @@ internal static class ClusterProblems
     private static Message FreeMemory(this Message message) => message.Advise(
         NextActions.FreeSpace, "Delete tasks, or raise max_task_memory_bytes.", "请删除任务，或调大 max_task_memory_bytes。");
 
-    private static Wording? FiguresOfMemory(Finding found)
+    private static Wording? StatsOfMemory(Finding found)
     {
         if (found.Percent is not { } percent)
             return null;

@@ -190,10 +190,10 @@ internal sealed class ReconcilerTests : IDisposable
         Assert.That(alert.Percent, Is.EqualTo(7));
     }
 
-    private void SetOwn(Func<MemberFigures, MemberFigures> change) =>
+    private void SetOwn(Func<MemberStats, MemberStats> change) =>
         _cluster.Members[0] = change(SetCluster.Member(_world.Self.Node, "a:1"));
 
-    private void SetOther(Func<MemberFigures, MemberFigures> change) =>
+    private void SetOther(Func<MemberStats, MemberStats> change) =>
         _cluster.Members[1] = change(SetCluster.Member(Other, "b:1"));
 
     private async Task ReportAsync(IncidentKind kind, ulong subject, string name, string detail) =>

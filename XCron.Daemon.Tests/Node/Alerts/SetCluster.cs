@@ -16,7 +16,7 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
     /// <summary>Runs each time that a loop asks whether this node is a member.</summary>
     public Action? OnCheck { get; init; }
 
-    public MemberFigures[] Members { get; set; } = [Member(self, "a:1")];
+    public MemberStats[] Members { get; set; } = [Member(self, "a:1")];
 
     public bool IsUpToDate { get; set; } = true;
 
@@ -24,7 +24,7 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
 
     public bool MayHaveLostData => false;
 
-    public static MemberFigures Member(NodeId id, string host)
+    public static MemberStats Member(NodeId id, string host)
     {
         var shown = new MemberResponse
         {
@@ -32,7 +32,7 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
             AppliedIndex = null, Lag = null, Shards = 0, Up = true, Since = null, Version = null, ClockOffset = null,
             ClockOffsetError = null, Machine = null, Drained = false,
         };
-        return new MemberFigures(id, shown, new() { MissedServices = "" }).WithFreeDisk(percent: 50);
+        return new MemberStats(id, shown, new() { MissedServices = "" }).WithFreeDisk(percent: 50);
     }
 
     public static ProblemScope ScopeOf(ITaskReader tasks, TimeProvider time) =>
@@ -46,7 +46,7 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
 
     public (long FirstMs, long LastMs)? FindWritesFailingOnMost() => null;
 
-    public ClusterFigures Read() => new()
+    public ClusterStats Read() => new()
     {
         Self = self, Leader = self, Term = 1, Version = ClusterVersions.Newest, Members = Members,
         IsUpToDate = IsUpToDate,
@@ -57,17 +57,17 @@ internal sealed class SetCluster(NodeId self = default) : IClusterHealth
 
 internal static class MemberChanges
 {
-    public static MemberFigures Showing(this MemberFigures member, Func<MemberResponse, MemberResponse> change) =>
+    public static MemberStats Showing(this MemberStats member, Func<MemberResponse, MemberResponse> change) =>
         member with { Shown = change(member.Shown) };
 
-    public static MemberFigures Saying(this MemberFigures member, Action<NodeCondition> change)
+    public static MemberStats Saying(this MemberStats member, Action<NodeCondition> change)
     {
         var condition = member.Condition!.Clone();
         change(condition);
         return member with { Condition = condition };
     }
 
-    public static MemberFigures WithFreeDisk(this MemberFigures member, int percent) =>
+    public static MemberStats WithFreeDisk(this MemberStats member, int percent) =>
         member.Showing(shown => shown with
         {
             Machine = new()
@@ -78,11 +78,11 @@ internal static class MemberChanges
         });
 
     /// <param name="failures">Null before the first backup.</param>
-    public static MemberFigures WithBackups(this MemberFigures member, int? failures, string? error = null) => member
+    public static MemberStats WithBackups(this MemberStats member, int? failures, string? error = null) => member
         .Showing(shown => shown with { Backups = new() { Newest = null, Error = error } })
         .Saying(said => said.Backups = failures is { } count ? new() { Failures = count } : new());
 
-    public static MemberFigures Down(this MemberFigures member, long? sinceMs = null) =>
+    public static MemberStats Down(this MemberStats member, long? sinceMs = null) =>
         member.Showing(shown => shown with { Up = false, Since = Moment.OrNull(sinceMs ?? 0) })
             with { Condition = null, Presence = Presence.Down };
 }

@@ -60,7 +60,7 @@ internal sealed class DaemonMetricsTests
         using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
         using var metrics = new DaemonMetrics();
         await using var exporter = new Exporter();
-        MeterWiring.Observe(metrics, new WatchedFigures(world.Tasks));
+        MeterWiring.Observe(metrics, new WatchedStats(world.Tasks));
         await world.CreateAsync("pay", DebtWorld.Every10, Watched);
         await world.CreateAsync("plain", DebtWorld.Every10);
         Assert.That(await LinesAsync(), Is.EqualTo(["outstanding{name=\"pay\"} 0"]));
@@ -110,7 +110,7 @@ internal sealed class DaemonMetricsTests
         await using var exporter = new Exporter();
         var (round, text) = (0, "");
         metrics.ObserveByTag("xcron.task.outstanding", "{run}", "A test.", "name", () =>
-            Enumerable.Range(0, WatchedFigures.MaxTasks).Select(task => ($"{round}/{task}", 1L)));
+            Enumerable.Range(0, WatchedStats.MaxTasks).Select(task => ($"{round}/{task}", 1L)));
 
         for (; round < 4; round++)
             text = await exporter.ScrapeAsync();

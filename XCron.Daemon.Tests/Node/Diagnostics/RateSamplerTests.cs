@@ -32,7 +32,7 @@ internal sealed class RateSamplerTests : IAsyncDisposable
         };
         _clock.Advance(2000);
 
-        Assert.That(_sampler.Read(), Is.EqualTo(new RateFigures(2)
+        Assert.That(_sampler.Read(), Is.EqualTo(new RateStats(2)
         {
             Created = 10, Deleted = 5, RunsOk = 15, RunsFailed = 2.5, RunsSkipped = 1, Retries = 2,
         }));
@@ -77,7 +77,7 @@ internal sealed class RateSamplerTests : IAsyncDisposable
         await PassAsync(1);
         _clock.Advance(1000);
 
-        Assert.That(_sampler.Read(), Is.EqualTo(new RateFigures(1)));
+        Assert.That(_sampler.Read(), Is.EqualTo(new RateStats(1)));
     }
 
     /// <summary>So many readings are taken.</summary>

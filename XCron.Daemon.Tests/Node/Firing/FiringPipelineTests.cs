@@ -159,7 +159,7 @@ internal sealed class FiringPipelineTests
     }
 
     /// <summary>The timing loop shows its figures at the end of a turn. Its runs can end before that.</summary>
-    private static Task FiguresShowAsync(FiringPipeline pipeline, Func<FiringFigures, bool> holds) =>
+    private static Task FiguresShowAsync(FiringPipeline pipeline, Func<FiringStats, bool> holds) =>
         Eventually.HoldsAsync(() => Task.FromResult(holds(pipeline.Figures)), () => $"{pipeline.Figures}");
 
     private static FiringPipeline NewPipeline(MemoryLog log, IFiringMetrics metrics, FakeTarget target)

@@ -75,10 +75,10 @@ internal sealed class ClusterFinderTests
         Assert.That(found.Select(one => one.ForTeams()), Is.All.Null);
     }
 
-    private static Finding[] Find(ClusterFigures cluster) =>
+    private static Finding[] Find(ClusterStats cluster) =>
         [.. new Finders(SetCluster.ScopeOf(new MemoryLog().Tasks, new ManualClock(0))).FindOfMembers(cluster)];
 
-    private static ClusterFigures ClusterOf(Func<MemberFigures, MemberFigures> change) => new()
+    private static ClusterStats ClusterOf(Func<MemberStats, MemberStats> change) => new()
     {
         Self = new(1),
         Leader = new(1),

@@ -27,7 +27,7 @@ internal sealed class NodeFinderTests
     private readonly Reconciler _reconciler;
     private readonly AddressWatch _watchOfNobody;
 
-    private MemberFigures _own = SetCluster.Member(Self.Node, "a:1");
+    private MemberStats _own = SetCluster.Member(Self.Node, "a:1");
 
     // Null if it is no member.
     private MemberHealth? _other = new(new NodeId(2), IsUp: true);

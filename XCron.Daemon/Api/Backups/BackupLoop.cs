@@ -47,9 +47,9 @@ internal sealed class BackupLoop(
     private Task _attempt = Task.CompletedTask;
 
     // Replaced by the loop, read by requests, alerts and metrics.
-    private volatile BackupFigures _figures = new();
+    private volatile BackupStats _figures = new();
 
-    public BackupFigures Figures => _figures;
+    public BackupStats Figures => _figures;
 
     public async Task RunAsync(TimeSpan interval, CancellationToken stopping)
     {
@@ -90,7 +90,7 @@ internal sealed class BackupLoop(
                 hasShownThatBackupsWork = await AttemptAsync(nextWait, deadline);
             });
             await _attempt.WaitAsync(deadline.Token);
-            var figures = hasShownThatBackupsWork ? new BackupFigures { Works = true } : before;
+            var figures = hasShownThatBackupsWork ? new BackupStats { Works = true } : before;
             _figures = figures with { Newest = _series!.Newest?.Time };
         }
         catch (Exception error) when (!stopping.IsCancellationRequested)
@@ -159,7 +159,7 @@ internal sealed class BackupLoop(
         // Only an unexpected exception is logged with its stack.
         var isExpected = isOfStore || deadline.Token.IsCancellationRequested;
         logger.BackupFailed(UrlSecrets.Hide(options.To), cause, isExpected ? null : error);
-        _figures = new BackupFigures
+        _figures = new BackupStats
         {
             Newest = _attempt.IsCompleted ? _series?.Newest?.Time : _figures.Newest,
             Failures = _figures.Failures + 1,

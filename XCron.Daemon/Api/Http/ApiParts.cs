@@ -38,7 +38,7 @@ internal sealed record ApiParts
     public required TestSender Sender { get; init; }
 
     /// <summary>The current rates, or null if they are not known yet.</summary>
-    public required Func<RateFigures?> Rates { get; init; }
+    public required Func<RateStats?> Rates { get; init; }
 
     public required ApiKeys Keys { get; init; }
 

@@ -311,7 +311,7 @@ internal sealed class EventFeed(
     }
 
     /// <summary>A text that changes whenever readers need a new cluster event.</summary>
-    private static string SummaryOf(ClusterFigures cluster) =>
+    private static string SummaryOf(ClusterStats cluster) =>
         $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(
             ' ',
             from member in cluster.Members

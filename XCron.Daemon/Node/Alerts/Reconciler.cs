@@ -64,7 +64,7 @@ internal sealed class Reconciler
 
     /// <summary>Call this every few seconds. A report that fails is repeated by the next call.</summary>
     /// <param name="isUpToDate">Asked again before each report, because the one before it can have taken long.</param>
-    public async Task RunOnceAsync(ClusterFigures cluster, Func<bool> isUpToDate)
+    public async Task RunOnceAsync(ClusterStats cluster, Func<bool> isUpToDate)
     {
         if (UnreportedOutage() is { } outage)
             await ProposeAsync(new(StoredFindings.KeyOf(outage, share: ""), Step.Begin, outage));
@@ -85,7 +85,7 @@ internal sealed class Reconciler
         }
     }
 
-    private List<Change> Plan(ClusterFigures cluster)
+    private List<Change> Plan(ClusterStats cluster)
     {
         OpenIncident[] open = [.. Tasks.OpenIncidents.Select(static one => new OpenIncident(one, one.ToFinding()))];
         _memory.KeepOnly(open);
@@ -117,7 +117,7 @@ internal sealed class Reconciler
         };
     }
 
-    private IEnumerable<Change> Compare(Audience audience, Finding[] all, OpenIncident[] open, ClusterFigures cluster)
+    private IEnumerable<Change> Compare(Audience audience, Finding[] all, OpenIncident[] open, ClusterStats cluster)
     {
         var current = Array.FindAll(_finders.Weigh(all), static found => found.Severity.Alert != AlertNeed.None);
         var own = Array.FindAll(open, one => one.Share == audience.Share && !one.Stored.IsByApplier());
@@ -201,7 +201,7 @@ internal sealed class Reconciler
         return stored.Kind.FollowsDetail() && found.Detail != reported.Detail ? Step.Update : null;
     }
 
-    private static bool IsRemoved(IncidentKey key, ClusterFigures cluster) =>
+    private static bool IsRemoved(IncidentKey key, ClusterStats cluster) =>
         key.Kind.IsOfNode() && cluster.Members.All(member => member.Id.Value != key.Subject);
 
     private async Task ProposeAsync(Change change)

@@ -25,7 +25,7 @@ internal sealed class RateSampler(
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Returns null while the node catches up, and for one second after that.</summary>
-    public RateFigures? Read()
+    public RateStats? Read()
     {
         (long Timestamp, StateCounters Counters) first;
         lock (_gate)
@@ -35,7 +35,7 @@ internal sealed class RateSampler(
         }
 
         var span = time.GetElapsedTime(first.Timestamp);
-        return span < Least ? null : RateFigures.Between(first.Counters, counters(), span.TotalSeconds);
+        return span < Least ? null : RateStats.Between(first.Counters, counters(), span.TotalSeconds);
     }
 
     /// <summary>Reads the counters at once and starts the loop. Call this only once.</summary>
@@ -87,7 +87,7 @@ internal sealed class RateSampler(
 
 /// <summary>Rates per second for the whole cluster, from the entries that this node applied.</summary>
 /// <param name="Seconds">The time that the rates cover: up to a minute.</param>
-internal sealed record RateFigures(double Seconds)
+internal sealed record RateStats(double Seconds)
 {
     public double Created { get; init; }
 
@@ -101,7 +101,7 @@ internal sealed record RateFigures(double Seconds)
 
     public double Retries { get; init; }
 
-    public static RateFigures Between(StateCounters before, StateCounters now, double seconds) => new(seconds)
+    public static RateStats Between(StateCounters before, StateCounters now, double seconds) => new(seconds)
     {
         Created = (now.Created - before.Created) / seconds,
         Deleted = (now.Deleted - before.Deleted) / seconds,

@@ -17,19 +17,19 @@ internal interface IClusterView
     string? CutOff => null;
 
     /// <summary>Returns what is known from the log and from the last answers of the members. Never blocks.</summary>
-    ClusterFigures Read();
+    ClusterStats Read();
 
     /// <summary>
     /// Like <see cref="Read"/>, but asks the members first. Takes half a second if a member does not answer.
     /// </summary>
-    Task<ClusterFigures> AskAsync(CancellationToken cancellationToken);
+    Task<ClusterStats> AskAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the address of a member as "host:port", or null if the node is not a member.</summary>
     string? HostOf(NodeId id);
 }
 
 /// <summary>The state of the cluster at one moment, as one node sees it.</summary>
-internal sealed record ClusterFigures
+internal sealed record ClusterStats
 {
     /// <inheritdoc cref="IClusterView.ClusterId"/>
     public Guid? ClusterId { get; init; }
@@ -50,7 +50,7 @@ internal sealed record ClusterFigures
 
     public required ClusterVersion Version { get; init; }
 
-    public required IReadOnlyList<MemberFigures> Members { get; init; }
+    public required IReadOnlyList<MemberStats> Members { get; init; }
 
     /// <summary>False if the state of the node that was asked can be stale.</summary>
     public bool IsUpToDate { get; init; }
@@ -74,7 +74,7 @@ internal sealed record ClusterFigures
 /// <summary>One member.</summary>
 /// <param name="Shown">What the call cluster says about it.</param>
 /// <param name="Condition">What it says about itself. Null if it has not answered. Do not modify it.</param>
-internal sealed record MemberFigures(NodeId Id, MemberResponse Shown, NodeCondition? Condition)
+internal sealed record MemberStats(NodeId Id, MemberResponse Shown, NodeCondition? Condition)
 {
     public string Host => Shown.Host;
 

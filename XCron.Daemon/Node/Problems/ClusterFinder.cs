@@ -16,7 +16,7 @@ internal static class ClusterFinder
 
     private const long OutageIsShownMs = TimeSpan.MillisecondsPerDay;
 
-    public static IEnumerable<Finding> Find(ClusterFigures cluster, ProblemScope scope) =>
+    public static IEnumerable<Finding> Find(ClusterStats cluster, ProblemScope scope) =>
     [
         .. FindLosses(cluster, scope), .. FindOfWrites(cluster), .. FindCertificates(cluster, scope.NowMs),
         .. FindBrokenLinks(cluster), .. FindOpenPeerPorts(cluster),
@@ -32,7 +32,7 @@ internal static class ClusterFinder
         where Math.Abs(scope.NowMs - outage.Until!.Value.UnixMs) <= OutageIsShownMs
         select outage with { Severity = new(Listing.Notice, AlertNeed.Keep) };
 
-    private static IEnumerable<Finding> FindLosses(ClusterFigures cluster, ProblemScope scope)
+    private static IEnumerable<Finding> FindLosses(ClusterStats cluster, ProblemScope scope)
     {
         foreach (var newest in cluster.Lost)
             yield return DataLost.About(newest.Cluster, newest.Location) with { Until = newest.Time };
@@ -47,14 +47,14 @@ internal static class ClusterFinder
         }
     }
 
-    private static IEnumerable<Finding> FindOfWrites(ClusterFigures cluster)
+    private static IEnumerable<Finding> FindOfWrites(ClusterStats cluster)
     {
         if (FindDiskThatStopsWrites(cluster) is { } full)
             yield return WritesRefused.About(full.Host, Findings.OfDisk);
         else if (cluster.IsMemoryFull)
             yield return WritesRefused.About(detail: Findings.OfMemory);
 
-        MemberFigures[] failing = [.. cluster.Members.Where(static member => member.WritesFailSinceMs is not null)];
+        MemberStats[] failing = [.. cluster.Members.Where(static member => member.WritesFailSinceMs is not null)];
         if (failing.Length == 0)
             yield break;
         yield return WritesFailing.About(failing is [var only] ? only.Host : null) with
@@ -67,14 +67,14 @@ internal static class ClusterFinder
     }
 
     /// <summary>The first direction stands for both. Only the node that refuses a certificate knows why.</summary>
-    private static IEnumerable<Finding> FindBrokenLinks(ClusterFigures cluster) =>
+    private static IEnumerable<Finding> FindBrokenLinks(ClusterStats cluster) =>
         from link in cluster.BrokenLinks
         orderby Findings.IsTlsError(link.Error) descending
         select LinkBroken.About(link.From, link.Error) with { Peer = link.To };
 
-    private static IEnumerable<Finding> FindOpenPeerPorts(ClusterFigures cluster)
+    private static IEnumerable<Finding> FindOpenPeerPorts(ClusterStats cluster)
     {
-        MemberFigures[] open = [.. cluster.Members.Where(static one => one.Condition is { IsPeerPortOpen: true })];
+        MemberStats[] open = [.. cluster.Members.Where(static one => one.Condition is { IsPeerPortOpen: true })];
         if (open.Length > 0)
             yield return PeerPortOpen.About(open is [var only] ? only.Host : null) with { Severity = Severity.Notice };
     }
@@ -83,7 +83,7 @@ internal static class ClusterFinder
     /// Finds the certificates that end within 14 days. One with a short life is often renewed only then, so it is a
     /// notice until its last quarter.
     /// </summary>
-    private static IEnumerable<Finding> FindCertificates(ClusterFigures cluster, long nowMs) =>
+    private static IEnumerable<Finding> FindCertificates(ClusterStats cluster, long nowMs) =>
         from member in cluster.Members
         from certificate in member.Condition?.Certificates ?? []
         let remainingMs = certificate.Value - nowMs
@@ -104,7 +104,7 @@ internal static class ClusterFinder
     }
 
     /// <summary>A write needs room on the leader and on a majority of the voters. Null if it has that room.</summary>
-    private static MemberFigures? FindDiskThatStopsWrites(ClusterFigures cluster)
+    private static MemberStats? FindDiskThatStopsWrites(ClusterStats cluster)
     {
         var voters = cluster.Members.Where(static member => member.Shown.Voter).ToList();
         var full = voters.FindAll(static member => member.Condition is { IsDiskFull: true });

@@ -17,7 +17,7 @@ internal sealed class Finders(ProblemScope scope)
     private readonly BacklogFinder _backlogs = new(scope);
 
     /// <summary>What the members say about themselves. That needs no current state, and reads no task.</summary>
-    public IEnumerable<Finding> FindOfMembers(ClusterFigures cluster)
+    public IEnumerable<Finding> FindOfMembers(ClusterStats cluster)
     {
         var all = ClusterFinder.Find(cluster, scope).Concat(NodeFinder.Find(cluster, scope));
         return scope.Team is null ? all : all.Select(ProblemKinds.ForTeams).OfType<Finding>();
@@ -46,7 +46,7 @@ internal sealed class Finders(ProblemScope scope)
     }
 
     /// <summary>The problems and notices of status, while this node's state is up to date.</summary>
-    public (Finding[] Problems, Finding[] Notices) FindForStatus(ClusterFigures cluster)
+    public (Finding[] Problems, Finding[] Notices) FindForStatus(ClusterStats cluster)
     {
         Finding[] first = [.. FindOfMembers(cluster), .. FindOfState()];
 
@@ -56,7 +56,7 @@ internal sealed class Finders(ProblemScope scope)
     }
 
     /// <summary>The problems while this node's state is not up to date. The result is never empty.</summary>
-    public Finding[] FindWithoutState(ClusterFigures cluster)
+    public Finding[] FindWithoutState(ClusterStats cluster)
     {
         // This node is left out of the cluster, or has not started. The cluster may work well without it, so the node
         // reports only itself.
@@ -101,7 +101,7 @@ internal sealed class Finders(ProblemScope scope)
     }
 
     /// <summary>The problems without their consequences. It asks no other node.</summary>
-    public int CountProblems(ClusterFigures cluster) =>
+    public int CountProblems(ClusterStats cluster) =>
         (cluster.IsUpToDate ? FindForStatus(cluster).Problems : FindWithoutState(cluster))
         .Count(static found => found.CausedBy is null);
 

@@ -18,7 +18,7 @@ internal static class NodeFinder
     private const int OnTimeDivisor = 2;
     private const decimal MaxClockOffsetSeconds = 1;
 
-    public static IEnumerable<Finding> Find(ClusterFigures cluster, ProblemScope scope) =>
+    public static IEnumerable<Finding> Find(ClusterStats cluster, ProblemScope scope) =>
         from member in cluster.Members
         from found in FindOfPresence(member, scope).Concat(FindOfWork(member, scope))
             .Concat(FindOfSettings(member, cluster))
@@ -29,7 +29,7 @@ internal static class NodeFinder
             Detail = ProblemKinds.Of(found).Figures?.Invoke(found)?.English ?? found.Detail,
         };
 
-    private static IEnumerable<Finding> FindOfPresence(MemberFigures member, ProblemScope scope)
+    private static IEnumerable<Finding> FindOfPresence(MemberStats member, ProblemScope scope)
     {
         var shown = member.Shown;
         if (!shown.Up || member.Presence != Presence.Heard)
@@ -55,7 +55,7 @@ internal static class NodeFinder
             yield return NodeDrained.About() with { Severity = Severity.Notice };
     }
 
-    private static Finding OfSilence(MemberFigures member, ProblemScope scope)
+    private static Finding OfSilence(MemberStats member, ProblemScope scope)
     {
         // A node that has stopped can no longer say that it holds lost changes. Only its alert still knows.
         var holdsLostChanges = member.Presence == Presence.HoldsLostChanges || scope.OpenAlerts.Any(alert =>
@@ -74,7 +74,7 @@ internal static class NodeFinder
     }
 
     /// <summary>What a member has not said is fading, because nobody knows whether it has ended.</summary>
-    private static IEnumerable<Finding> FindOfWork(MemberFigures member, ProblemScope scope)
+    private static IEnumerable<Finding> FindOfWork(MemberStats member, ProblemScope scope)
     {
         var said = member.Condition;
         var free = 100.0 * member.Shown.Machine?.DiskFree / member.Shown.Machine?.DiskTotal;
@@ -121,7 +121,7 @@ internal static class NodeFinder
         }
     }
 
-    private static IEnumerable<Finding> FindOfSettings(MemberFigures member, ClusterFigures cluster)
+    private static IEnumerable<Finding> FindOfSettings(MemberStats member, ClusterStats cluster)
     {
         // A node without keys is the wrong one even if most nodes are like it.
         if (member.IsApiGuarded == false && cluster.Members.Any(static other => other.IsApiGuarded == true))

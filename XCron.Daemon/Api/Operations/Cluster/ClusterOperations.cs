@@ -17,7 +17,7 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
     /// <summary>
     /// Returns the leader's address, its id if the address is unknown, or null if there is no leader.
     /// </summary>
-    public static string? LeaderName(ClusterFigures cluster)
+    public static string? LeaderName(ClusterStats cluster)
     {
         if (cluster.Leader == NodeId.None)
             return null;
@@ -30,7 +30,7 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         return cluster.Leader.ToString();
     }
 
-    public static ClusterResponse ResponseOf(ClusterFigures cluster) => new()
+    public static ClusterResponse ResponseOf(ClusterStats cluster) => new()
     {
         ClusterId = cluster.ClusterId?.ToString(),
         Leader = LeaderName(cluster),

@@ -155,7 +155,7 @@ internal sealed class MemberBody
     public static ObjectReader<MemberBody> NewReader() => new ObjectReader<MemberBody>().Add(
         new("host", FieldType.Text, FieldRefusals.Host) { IsRequired = true, Doc = "The node's address." }, ReadHost);
 
-    public MemberFigures? FindIn(ClusterFigures cluster) =>
+    public MemberStats? FindIn(ClusterStats cluster) =>
         cluster.Members.FirstOrDefault(member => member.Host.Equals(Host, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>

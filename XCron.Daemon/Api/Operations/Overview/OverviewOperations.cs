@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Overview;
 /// <summary>GET /xcron/stats: returns counts and rates.</summary>
 internal sealed class StatsOperation(
     StateAccess state, ApiSettings settings, IRecentRuns recentRuns, IClusterView clusterView,
-    Func<RateFigures?> readRates) : IQueryOperation<ReadConsistency, StatsResponse>
+    Func<RateStats?> readRates) : IQueryOperation<ReadConsistency, StatsResponse>
 {
     private const int RateDecimals = 3;
 
@@ -74,7 +74,7 @@ internal sealed class StatsOperation(
     };
 
     /// <summary>Rates per second over the last minute, or over a shorter time after the start.</summary>
-    private static RatesResponse RatesOf(RateFigures rates) => new()
+    private static RatesResponse RatesOf(RateStats rates) => new()
     {
         Seconds = Math.Round(rates.Seconds, RateDecimals),
         Created = Math.Round(rates.Created, RateDecimals),

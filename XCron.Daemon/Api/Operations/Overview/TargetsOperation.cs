@@ -19,7 +19,7 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
         return new(new TargetListResponse
         {
             Targets = SlowestTargetsOf(runs).Select(ResponseOf),
-            Endpoints = new EndpointFigures(state, recentRuns).Of(runs),
+            Endpoints = new EndpointStats(state, recentRuns).Of(runs),
         });
     }
 

@@ -128,7 +128,7 @@ internal sealed class TimingLoop(
         Agenda.TakeExpired();
         var waitForTurnMs = _startupDelay.Lasts ? MaxSleepMs : GiveTurns();
         ReportWaits();
-        PublishFigures();
+        PublishStats();
         if (_unread.Next is not null || Agenda.WaitMs <= 0)
             return 0;
 
@@ -302,7 +302,7 @@ internal sealed class TimingLoop(
             due.SetTargetWaits(notes);
     }
 
-    private void PublishFigures()
+    private void PublishStats()
     {
         Volatile.Write(ref _armedCount, Agenda.ArmedCount);
         Volatile.Write(ref _dueSoonCount, Agenda.DueSoonCount);

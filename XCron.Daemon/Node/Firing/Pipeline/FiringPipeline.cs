@@ -139,7 +139,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     /// <summary>Fails if a loop of firing throws. The node must then stop. Otherwise never completes.</summary>
     public Task Failure => _failure.Task;
 
-    public FiringFigures Figures => new(
+    public FiringStats Figures => new(
         Timing.ArmedCount,
         Timing.OverdueCount,
         Dispatcher.Waiting,

@@ -8,7 +8,7 @@ namespace XCron.Daemon.Node.Firing;
 /// <param name="ResultsWaiting">Results not yet recorded.</param>
 /// <param name="LastIterationTimestamp">The timestamp of the last iteration of the timing loop, which runs at least
 /// once a second.</param>
-internal readonly record struct FiringFigures(
+internal readonly record struct FiringStats(
     int Armed,
     int Overdue,
     int AttemptsWaiting,

@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Node.Diagnostics;
 
 /// <summary>How the automatic backups of this node go.</summary>
-internal sealed record BackupFigures
+internal sealed record BackupStats
 {
     /// <summary>The moment of its newest backup. Null if it knows of none.</summary>
     public DateTimeOffset? Newest { get; init; }

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Overview;
 /// Supplies the metrics of single tasks, for the setting task_metrics. It reads only the tasks that have done_within
 /// and a name. Thread-safe.
 /// </summary>
-internal sealed class WatchedFigures(ITaskReader tasks)
+internal sealed class WatchedStats(ITaskReader tasks)
 {
     public const int MaxTasks = 1000;
 

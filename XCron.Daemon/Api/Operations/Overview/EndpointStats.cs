@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Overview;
 /// class judges by what the log has: the results of attempts, and the retries that are overdue. Any node can then
 /// answer for the whole cluster.
 /// </summary>
-internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
+internal sealed class EndpointStats(StateAccess state, IRecentRuns recentRuns)
 {
     private const int MaxListed = 200;
 
