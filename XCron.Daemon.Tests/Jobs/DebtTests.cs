@@ -356,7 +356,7 @@ internal sealed class DebtTests : IDisposable
             return MemoryProposer.Fault.None;
         };
 
-        await new DebtWatch(_world.Tasks, _world.Proposer, _world.Self, _world.Clock)
+        await new DebtMonitor(_world.Tasks, _world.Proposer, _world.Self, _world.Clock)
             .RunOnceAsync(CancellationToken.None);
         await change;
 

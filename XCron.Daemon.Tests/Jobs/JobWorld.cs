@@ -179,7 +179,7 @@ internal sealed class JobWorld : IDisposable
     {
         await _pauses.RunOnceAsync();
         await StepWithoutWatchAsync();
-        await new DebtWatch(_replica.Tasks, _proposer, _node.Self, Clock).RunOnceAsync(CancellationToken.None);
+        await new DebtMonitor(_replica.Tasks, _proposer, _node.Self, Clock).RunOnceAsync(CancellationToken.None);
         _replica.Follow();
     }
 

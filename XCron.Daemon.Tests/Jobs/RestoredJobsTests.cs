@@ -92,7 +92,7 @@ internal sealed class RestoredJobsTests : IDisposable
         await _new.PassAsync(3);
         var lines = (await _old.BackupAsync()).TrimEnd().Split('\n');
         var tasks = lines[2..^1].OrderBy(static line => line.Contains("/settle\"") ? 2 : line.Contains("bank") ? 0 : 1);
-        var slots = new SlotWatch(_new.State);
+        var slots = new SlotMonitor(_new.State);
         _new.State.Observe(slots);
 
         await _new.DoAsync("import?paused=false", string.Join('\n', [.. lines[..2], .. tasks, lines[^1]]));
@@ -127,7 +127,7 @@ internal sealed class RestoredJobsTests : IDisposable
     }
 
     /// <summary>Looks at the queue between the log entries of an import, where its owner could claim a run.</summary>
-    private sealed class SlotWatch(SchedulerState state) : IStateObserver
+    private sealed class SlotMonitor(SchedulerState state) : IStateObserver
     {
         public bool HadFreeSlotAndWaitingRun { get; private set; }
 

@@ -35,7 +35,7 @@ internal sealed class ApiClient(
     public void SkipNode() => _current = (_current + 1) % _clients.Length;
 
     /// <summary>Limits the wait for the reads of a stream that was just opened.</summary>
-    public NodeWatch Watch(TimeSpan maxSilence) => Watch(_current, maxSilence);
+    public NodeMonitor Watch(TimeSpan maxSilence) => Watch(_current, maxSilence);
 
     /// <exception cref="ApiException">The node responded with an error.</exception>
     /// <exception cref="CommandException">No node works, or the outcome is unknown.</exception>
@@ -112,7 +112,7 @@ internal sealed class ApiClient(
                 body is null ? HttpMethod.Get : HttpMethod.Post, node + request.PathAndQuery) { Content = body };
             await using var progress = request.Tasks is null
                 ? null
-                : new ProgressWatch(_clients[index], message, request, watch, terminal, time);
+                : new ProgressMonitor(_clients[index], message, request, watch, terminal, time);
             try
             {
                 var response = await _clients[index].SendAsync(
@@ -170,7 +170,7 @@ internal sealed class ApiClient(
         throw new CommandException(ExitCode.Unavailable, "cannot reach xcron") { Details = [.. failures, Advice] };
     }
 
-    private NodeWatch Watch(int index, TimeSpan maxSilence) =>
+    private NodeMonitor Watch(int index, TimeSpan maxSilence) =>
         new(token => ProbeAsync(index, token), maxSilence, time, interrupt);
 
     /// <summary>Returns at any sign of life. A node that is stopping refuses connections, but ends its calls.</summary>

@@ -9,9 +9,9 @@ internal sealed class WatchedBody : HttpContent
     private const int MaxWriteBytes = 64 * 1024;
 
     private readonly IAsyncEnumerable<ReadOnlyMemory<byte>> _pieces;
-    private readonly NodeWatch _watch;
+    private readonly NodeMonitor _watch;
 
-    public WatchedBody(IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, NodeWatch watch)
+    public WatchedBody(IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, NodeMonitor watch)
     {
         _pieces = pieces;
         _watch = watch;

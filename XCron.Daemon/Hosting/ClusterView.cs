@@ -38,7 +38,7 @@ internal sealed class ClusterView(
 
     private readonly long _startedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private readonly string _httpAddress = PartOptions.HttpAddress(options);
-    private readonly SilenceWatch _silences = new(raft.Self, time);
+    private readonly SilenceMonitor _silences = new(raft.Self, time);
 
     // Written by a reload, and read by requests.
     private volatile XCronOptions _options = options;
@@ -46,7 +46,7 @@ internal sealed class ClusterView(
     public required TaskMemory Memory { get; init; }
 
     /// <summary>Knows whether the writes of this node fail.</summary>
-    public required WriteWatch Writes { get; init; }
+    public required WriteMonitor Writes { get; init; }
 
     /// <summary>Null if this node has no history.</summary>
     public required NodeHistory? History { get; init; }
@@ -60,7 +60,7 @@ internal sealed class ClusterView(
 
     public required Handover Handover { get; init; }
 
-    public required LatenessWatch Lateness { get; init; }
+    public required LatenessMonitor Lateness { get; init; }
 
     public bool IsAlone => raft.IsAlone;
 
@@ -95,7 +95,7 @@ internal sealed class ClusterView(
     public bool IsMember(NodeId node) => HostOf(node) is not null;
 
     /// <summary>Judges the members' silence and this node's lateness. Call this about once a second.</summary>
-    public void Measure(OutageWatch outages)
+    public void Measure(OutageMonitor outages)
     {
         // IsUpToDate is asked last, because it can change while the members are read.
         _silences.RunOnce([.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)], IsUpToDate);

@@ -34,12 +34,12 @@ internal sealed class NodeBackups
         _time = time;
         _logger = logger;
         Loop = new BackupLoop(options.Backup, OpenSeries, state, MayWriteBackup, logger);
-        Loss = new LossWatch(options.Backup.To, OpenStore, () => raft.Membership.ClusterId, state.Tasks, time);
+        Loss = new LossMonitor(options.Backup.To, OpenStore, () => raft.Membership.ClusterId, state.Tasks, time);
     }
 
     public BackupLoop Loop { get; }
 
-    public LossWatch Loss { get; }
+    public LossMonitor Loss { get; }
 
     public Func<Task>[] Loops(TimeSpan interval, CancellationToken stopping) =>
     [

@@ -42,7 +42,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly SchedulerState _state = new(version: ClusterVersion.V02);
     private readonly ILocalNode _raft;
     private readonly VersionRaiser _version;
-    private readonly WriteWatch _writes;
+    private readonly WriteMonitor _writes;
     private readonly VersionGuard _replica;
     private readonly AddressTrust _trust;
     private readonly MissingKeys _missingKeys;
@@ -70,7 +70,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     // Null if this node writes no backups.
     private readonly NodeBackups? _backups;
-    private readonly OutageWatch _outages;
+    private readonly OutageMonitor _outages;
 
     public Scheduler(XCronOptions options, Surroundings around)
     {
@@ -82,7 +82,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _logger = around.Loggers.CreateLogger(DaemonTrace.Category);
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
-        _writes = new WriteWatch(_raft, _raft, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
+        _writes = new WriteMonitor(_raft, _raft, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
         _replica = new VersionGuard(_writes, _state);
         _trust = new AddressTrust(options.TrustedNetworks, _time) { IsPeerPortLocked = options.IsPeerPortLocked };
         _missingKeys = new MissingKeys(_time);
@@ -158,7 +158,7 @@ internal sealed class Scheduler : IAsyncDisposable
                 _state, new UnsentRuns(_state, Session.Node, options.Slots, _time), () => options.Alerts.LateAfter,
                 _time),
         };
-        _outages = new OutageWatch(_state, _clusterView, _time.Settled, _time)
+        _outages = new OutageMonitor(_state, _clusterView, _time.Settled, _time)
         {
             Self = Session.Node, Interval = around.PollInterval,
         };

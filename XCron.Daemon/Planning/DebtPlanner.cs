@@ -17,8 +17,8 @@ namespace XCron.Daemon.Planning;
 /// registers both days, so the task still owes Monday.
 /// <para>
 /// Invariant: each due time before a task's next due time is registered, because every command that moves the next due
-/// time registers what it passes, in the same log entry. If a task does not move, for whatever reason, <c>DebtWatch</c>
-/// registers its times. Nothing is kept outside the log, so a crash of any node loses no debt.
+/// time registers what it passes, in the same log entry. If a task does not move, for whatever reason,
+/// <c>DebtMonitor</c> registers its times. Nothing is kept outside the log, so a crash of any node loses no debt.
 /// </para>
 /// </remarks>
 internal static class DebtPlanner

@@ -569,7 +569,7 @@ internal sealed class MemberChangesTests
     private Admission AdmissionOf(InMemoryMembers raft)
     {
         var seat = new Seat(new MemoryDisk(), Options, Traces.None);
-        var watch = new SeatWatch(
+        var watch = new SeatMonitor(
             raft, seat, new PeerIdentity(raft.Self, Options.Address, []), Options.Terms, TimeProvider.System);
         return new(
             raft, _dialer, seat, watch, Options, ["j:1"], _time, new Random(1), Traces.None, new(),

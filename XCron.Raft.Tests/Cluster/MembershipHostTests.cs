@@ -40,7 +40,7 @@ internal sealed class MembershipHostTests
         var theirs = new Membership(isSameCluster ? Three.ClusterId : Guid.NewGuid(), Three.Members) { Epoch = epoch };
         _dialer.Identities["new:1"] = new PeerIdentity(Make.Id(2), "new:1", []) { InitialMembership = theirs }.Reply;
         var (raft, book) = (new InMemoryMembers(Make.Id(1), Three) { Leader = NodeId.None }, new AddressBook());
-        var watch = new SeatWatch(raft, NewSeat(), new(raft.Self, Options.Address, []), Options.Terms, _time);
+        var watch = new SeatMonitor(raft, NewSeat(), new(raft.Self, Options.Address, []), Options.Terms, _time);
 
         await new MemberSearch(raft, _dialer, book, watch, ["new:1"], Options, _time, new Random(1), Traces.None)
             .LookAsync(CancellationToken.None);
@@ -77,7 +77,7 @@ internal sealed class MembershipHostTests
         new Seat(_disk, Options with { Address = "away:1" }, Traces.None).TryNoteAsking();
         var (seat, raft) = (NewSeat(), new InMemoryMembers(Make.Id(1), Three) { HasMajority = isCurrent });
 
-        await new SeatWatch(raft, seat, new(raft.Self, Options.Address, []), Options.Terms, _time).LookAsync(default);
+        await new SeatMonitor(raft, seat, new(raft.Self, Options.Address, []), Options.Terms, _time).LookAsync(default);
 
         Assert.That(seat.Notes.Asked.IsEmpty, Is.EqualTo(isCurrent));
     }

@@ -12,7 +12,7 @@ internal sealed class Admission(
     IMemberAccess raft,
     IMemberDialer dialer,
     Seat seat,
-    SeatWatch watch,
+    SeatMonitor watch,
     MemberOptions options,
     IReadOnlyList<string> hosts,
     TimeProvider timeProvider,

@@ -12,7 +12,7 @@ internal sealed class MemberSearch(
     IMemberAccess raft,
     IMemberDialer dialer,
     AddressBook addresses,
-    SeatWatch seat,
+    SeatMonitor seat,
     IReadOnlyList<string> hosts,
     MemberOptions options,
     TimeProvider timeProvider,

@@ -35,7 +35,7 @@ internal sealed class MembershipHost
     private volatile MemberChanges? _changes;
     private volatile MemberSearch? _search;
     private volatile Admission? _admission;
-    private volatile SeatWatch? _watch;
+    private volatile SeatMonitor? _watch;
     private volatile bool _isListening;
 
     public MembershipHost(
@@ -156,7 +156,7 @@ internal sealed class MembershipHost
         string[] hosts = [.. Identity.PeerHosts, .. _options.Join];
         var rules = Identity.Rules;
         Identity.Raft = raft;
-        var watch = _watch = new SeatWatch(raft, Seat, Identity, _options.Terms, _time);
+        var watch = _watch = new SeatMonitor(raft, Seat, Identity, _options.Terms, _time);
         var changes = _changes = new MemberChanges(raft, _dialer, _options, _time, rules, Identity.Invited, _trace);
         var admission = _admission = new Admission(
             raft, _dialer, Seat, watch, _options, hosts, _time, NewRandom(), _trace, rules, changes.AnswerAsync);

@@ -23,7 +23,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
     private readonly InboundStreams _inbound = new();
     private readonly PeerProcesses _processes;
     private readonly SnapshotTransfers _transfers;
-    private readonly PoolWatch _pool;
+    private readonly PoolMonitor _pool;
     private readonly PortLock _portLock;
     private readonly CancellationTokenSource _stopping = new();
     private readonly BackgroundTasks _tasks = new();
@@ -57,7 +57,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _logger = logger ?? NullLogger.Instance;
-        _pool = new PoolWatch(options.TimeProvider, _logger);
+        _pool = new PoolMonitor(options.TimeProvider, _logger);
         _processes = new PeerProcesses(OnExited);
         _transfers = new SnapshotTransfers(_inbound, options, _logger, _stopping.Token);
         _portLock = new PortLock(

@@ -37,9 +37,9 @@ internal sealed class NodeLoop : SingleThreadExecutor<NodeInput>
     private readonly OpenChanges _changes;
     private readonly long _requestTimeoutMs;
     private Membership _membership;
-    private readonly DiskWatch _disk;
+    private readonly DiskMonitor _disk;
     private readonly ApplyWatch _apply;
-    private readonly LinkWatch _links;
+    private readonly LinkMonitor _links;
     private long _durableSequence;
     private bool _isDiskBehind;
 
@@ -55,9 +55,9 @@ internal sealed class NodeLoop : SingleThreadExecutor<NodeInput>
         _logger = logger;
         _requestTimeoutMs = (long)requestTimeout.TotalMilliseconds;
         _membership = core.Membership;
-        _links = new LinkWatch(core, parts.Transport, logger);
+        _links = new LinkMonitor(core, parts.Transport, logger);
         _changes = new OpenChanges(core, _links, _requestTimeoutMs);
-        _disk = new DiskWatch(core.Options.ElectionTimeoutMs);
+        _disk = new DiskMonitor(core.Options.ElectionTimeoutMs);
         _apply = new ApplyWatch(core.Options.ElectionTimeoutMs);
         Leadership = new ChangeLog<LeadershipChange>(new LeadershipChange(core.Role.Kind, core.Term, core.Leader));
         Memberships = new ChangeLog<Membership>(core.Membership);

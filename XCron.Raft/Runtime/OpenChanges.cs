@@ -7,7 +7,7 @@ namespace XCron.Raft.Runtime;
 /// which checks them after every turn. There are only a few, because the core accepts one change and one transfer at a
 /// time.
 /// </summary>
-internal sealed class OpenChanges(RaftCore core, LinkWatch links, long patienceMs)
+internal sealed class OpenChanges(RaftCore core, LinkMonitor links, long patienceMs)
 {
     private static readonly ChangeOutcome UnknownOutcome = new ChangeOutcome.Unknown();
 

@@ -133,7 +133,7 @@ internal sealed class AlertFailoverTests
             var self = SessionOf(node);
             _log.Share(self);
             var watch =
-                new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock);
+                new AddressMonitor(tasks, replica, self, options, id => _members.Contains(id.Value), _clock);
             var heartbeat = new Heartbeat(
                 options, tasks, replica, self, new SetCluster(), (_, _) => HearAsync(node), _clock, logger);
             _loops.Add((node, watch.RunOnceAsync));

@@ -211,7 +211,7 @@ internal sealed class DebtAlertTests : IDisposable
         };
     }
 
-    private Task ListAddressesAsync(AlertOptions options) => new AddressWatch(
+    private Task ListAddressesAsync(AlertOptions options) => new AddressMonitor(
         _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock)
         .RunOnceAsync();
 

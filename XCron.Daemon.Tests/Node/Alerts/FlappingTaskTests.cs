@@ -307,7 +307,7 @@ internal sealed class FlappingTaskTests : IDisposable
             _turns.Add(() => notifier.RunOnceAsync(CancellationToken.None));
         }
 
-        return new AddressWatch(
+        return new AddressMonitor(
             _world.Tasks, _world.Proposer, _world.Self, _options, static _ => true, _world.Clock)
             .RunOnceAsync();
     }

@@ -177,7 +177,7 @@ internal sealed class NotifierTests
         var (replica, options) = (new MemoryReplica(_log), new AlertOptions { To = all });
         var proposer = new MemoryProposer(_log, replica);
         var watch =
-            new AddressWatch(replica.Tasks, proposer, First, options, static _ => true, _clock);
+            new AddressMonitor(replica.Tasks, proposer, First, options, static _ => true, _clock);
         var notifiers = Array.ConvertAll(
             all, to =>
                 new Notifier(to, replica.Tasks, proposer, First, options, HearAsync, _clock, NullLogger.Instance));
@@ -436,7 +436,7 @@ internal sealed class NotifierTests
         var proposer = new MemoryProposer(_log, replica);
         var options = new AlertOptions { To = [to!] };
         var watch =
-            new AddressWatch(replica.Tasks, proposer, self, options, static _ => true, _clock);
+            new AddressMonitor(replica.Tasks, proposer, self, options, static _ => true, _clock);
         var notifier = new Notifier(
             to!, replica.Tasks, proposer, self, options, HearAsync, _clock, NullLogger.Instance);
         return new TestNode(proposer, async () =>

@@ -22,10 +22,10 @@ internal sealed class NodeFinderTests
     private readonly MemoryLog _log = new();
     private readonly ManualClock _clock = new(1_800_000_000_000);
     private readonly SetCluster _cluster = new(Self.Node);
-    private readonly SilenceWatch _silences;
-    private readonly LatenessWatch _lateness;
+    private readonly SilenceMonitor _silences;
+    private readonly LatenessMonitor _lateness;
     private readonly Reconciler _reconciler;
-    private readonly AddressWatch _watchOfNobody;
+    private readonly AddressMonitor _watchOfNobody;
 
     private MemberStats _own = SetCluster.Member(Self.Node, "a:1");
 
@@ -210,7 +210,7 @@ internal sealed class NodeFinderTests
 
         await _watchOfNobody.RunOnceAsync();
         Assert.That(_log.Tasks.Alerts.Addresses, Is.Not.Empty, "another node may have it");
-        _clock.Advance((long)AddressWatch.ForgetsAfter.TotalMilliseconds);
+        _clock.Advance((long)AddressMonitor.ForgetsAfter.TotalMilliseconds);
         await _watchOfNobody.RunOnceAsync();
 
         Assert.That(_log.Tasks.Alerts.Incidents, Is.Empty);
@@ -264,7 +264,7 @@ internal sealed class NodeFinderTests
         {
             _other = down;
             await RunOnceAsync();
-            _clock.Advance((long)SilenceWatch.GoneAfter.TotalMilliseconds);
+            _clock.Advance((long)SilenceMonitor.GoneAfter.TotalMilliseconds);
             Assert.That(await RunOnceAsync(), Is.EqualTo(["member_gone b:1: "]));
         }
 

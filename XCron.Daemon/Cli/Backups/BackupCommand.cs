@@ -117,7 +117,7 @@ internal static class BackupCommand
         }
     }
 
-    private static async Task<int> ReadAsync(Invocation cli, Stream backup, byte[] step, NodeWatch watch)
+    private static async Task<int> ReadAsync(Invocation cli, Stream backup, byte[] step, NodeMonitor watch)
     {
         try
         {

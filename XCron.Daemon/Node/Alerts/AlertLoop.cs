@@ -22,8 +22,8 @@ internal sealed class AlertLoop
     private readonly DeferredMails _deferredMails;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly AddressWatch _addresses;
-    private readonly DebtWatch _debts;
+    private readonly AddressMonitor _addresses;
+    private readonly DebtMonitor _debts;
     private readonly Reminders _reminders;
     private readonly Heartbeat _heartbeat;
     private readonly Func<AlertAddress, Notifier> _notifierOf;
@@ -53,8 +53,8 @@ internal sealed class AlertLoop
         _time = time;
         _logger = logger;
         _cluster = cluster;
-        _addresses = new AddressWatch(tasks, replica, self, options, cluster.IsMember, time);
-        _debts = new DebtWatch(tasks, replica, self, time);
+        _addresses = new AddressMonitor(tasks, replica, self, options, cluster.IsMember, time);
+        _debts = new DebtMonitor(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat = new Heartbeat(options, tasks, replica, self, cluster, send, time, logger);
         _notifierOf = to => new Notifier(

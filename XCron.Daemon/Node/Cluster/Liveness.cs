@@ -26,7 +26,7 @@ internal sealed class Liveness(
     // For each node, the session that its last restart has ended.
     private readonly ConcurrentDictionary<NodeId, LiveSession> _former = new();
 
-    private readonly ConcurrentDictionary<NodeId, ClockWatch> _clocks = new();
+    private readonly ConcurrentDictionary<NodeId, ClockMonitor> _clocks = new();
 
     /// <summary>Raised when <see cref="ClusterTime.Settled"/> completes. Handlers must return at once.</summary>
     public event Action? TimeSettled;
@@ -103,7 +103,7 @@ internal sealed class Liveness(
 
         if (heard.ClockOffset is { } offset && id != raft.Self && raft.Membership.Find(id) is { } member)
         {
-            _clocks.GetOrAdd(id, _ => new ClockWatch(member, trace)).Measured(offset, heard.ClockOffsetError);
+            _clocks.GetOrAdd(id, _ => new ClockMonitor(member, trace)).Measured(offset, heard.ClockOffsetError);
             ClusterTime.Heard(id, otherClock, trip, isTrusted: !session.LastRenewal.Unfit);
         }
 

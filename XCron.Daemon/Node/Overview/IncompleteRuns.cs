@@ -26,7 +26,7 @@ internal sealed class IncompleteRuns
     private readonly Func<IncompleteKind, TaskId[]> _candidates;
     private readonly DismissedFailures _dismissed;
     private readonly QueueBacklogs _backlogs;
-    private readonly ServiceWatch _services;
+    private readonly ServiceMonitor _services;
     private readonly TimeProvider _time;
     private readonly ReusedResults<IncompleteQuery, IncompleteFamily[]> _results;
 
@@ -34,7 +34,7 @@ internal sealed class IncompleteRuns
     /// <param name="backlogs">Knows when each queue was resumed.</param>
     public IncompleteRuns(
         ITaskReader tasks, Func<IncompleteKind, TaskId[]> candidates, DismissedFailures dismissed,
-        QueueBacklogs backlogs, ServiceWatch services, TimeProvider time)
+        QueueBacklogs backlogs, ServiceMonitor services, TimeProvider time)
     {
         _tasks = tasks;
         _candidates = candidates;

@@ -18,7 +18,7 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class QueueBacklogs
 {
     private readonly ITaskReader _tasks;
-    private readonly ServiceWatch _services;
+    private readonly ServiceMonitor _services;
     private readonly TimeProvider _time;
     private readonly ReusedResults<BacklogQuery, QueueBacklog[]> _results;
     private readonly ConcurrentDictionary<string, QueueProgress> _progress = new(StringComparer.Ordinal);
@@ -30,7 +30,7 @@ internal sealed class QueueBacklogs
     // searches use it too.
     private readonly Dictionary<(string Queue, BacklogQuery Query), long> _seenFailing = [];
 
-    public QueueBacklogs(ITaskReader tasks, ServiceWatch services, TimeProvider time)
+    public QueueBacklogs(ITaskReader tasks, ServiceMonitor services, TimeProvider time)
     {
         _tasks = tasks;
         _services = services;

@@ -48,7 +48,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private EarlyTasks? _early;
     private IncompleteRuns? _incomplete;
     private QueueBacklogs? _backlogs;
-    private ServiceWatch? _services;
+    private ServiceMonitor? _services;
 
     // The latest end of a run that is not in _latest, and the latest end of a failed run that is not in _failed.
     private long _forgottenUntilMs;
@@ -68,7 +68,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Completes when the histories of a loaded state have been read.</summary>
     public Task Seeded { get; private set; } = Task.CompletedTask;
 
-    public ServiceWatch Services => _services ?? LazyInitializer.EnsureInitialized(ref _services, NewServices);
+    public ServiceMonitor Services => _services ?? LazyInitializer.EnsureInitialized(ref _services, NewServices);
 
     private QueueBacklogs Backlogs => _backlogs ?? LazyInitializer.EnsureInitialized(ref _backlogs, NewBacklogs);
 
@@ -360,7 +360,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     private QueueBacklogs NewBacklogs() => new(tasks, Services, Time);
 
-    private ServiceWatch NewServices() => new(LateAfter, Time);
+    private ServiceMonitor NewServices() => new(LateAfter, Time);
 
     private TaskId[] CandidatesFor(IncompleteKind what)
     {

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Node.Overview;
 /// only wait for their turn. <see cref="IncompleteRuns"/> creates an instance for each search.
 /// </summary>
 internal sealed class RetryingRuns(
-    ITaskReader tasks, ServiceWatch services, QueueBacklogs backlogs, IncompleteQuery query, long nowMs)
+    ITaskReader tasks, ServiceMonitor services, QueueBacklogs backlogs, IncompleteQuery query, long nowMs)
 {
     private const int FailuresOfBadItem = 3;
 

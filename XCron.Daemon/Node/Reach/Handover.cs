@@ -28,7 +28,7 @@ namespace XCron.Daemon.Node.Reach;
 /// <param name="second">The unit of all waits. A simulation stretches it.</param>
 internal sealed class Handover(
     ITaskReader tasks, OwnerSession self, FiringOptions options, TimeSpan second, TimeProvider time, ILogger logger)
-    : IAttemptWatch, IStateObserver
+    : IAttemptMonitor, IStateObserver
 {
     private const int MaxDecisionSeconds = 5;
 

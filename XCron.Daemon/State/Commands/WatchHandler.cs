@@ -6,8 +6,8 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Applies the command by which <c>DebtWatch</c> marks debts as outstanding when their deadline has passed. Usually, a
-/// claim adds a due time to the ledger. A paused or waiting task has no claims, so this command also adds its due
+/// Applies the command by which <c>DebtMonitor</c> marks debts as outstanding when their deadline has passed. Usually,
+/// a claim adds a due time to the ledger. A paused or waiting task has no claims, so this command also adds its due
 /// times.
 /// <para>
 /// Example: a task is paused on Monday. At Tuesday's deadline, the command adds Tuesday as a debt, and marks it.

@@ -193,7 +193,7 @@ internal static class DebtRules
             : debt;
     }
 
-    /// <summary>The next deadline that <c>DebtWatch</c> must check for a task, or long.MaxValue for none.</summary>
+    /// <summary>The next deadline that <c>DebtMonitor</c> must check for a task, or long.MaxValue for none.</summary>
     public static long NextDeadlineMs(TaskRecord task, Ledger ledger)
     {
         // A paused or waiting task makes no claims, so its next times are no debts yet. The first of them has a

@@ -105,7 +105,7 @@ internal sealed class DebtWorkTests : IDisposable
     {
         AddWatched(EachMinute);
 
-        await new DebtWatch(_log.Tasks, _replica, Self, _clock).RunOnceAsync(CancellationToken.None);
+        await new DebtMonitor(_log.Tasks, _replica, Self, _clock).RunOnceAsync(CancellationToken.None);
 
         Assert.That(_replica.Commands.Select(static one => one.Watch.Tasks.Count), Is.EqualTo([32, 32, 32, 4]));
         Assert.That(_log.Tasks.Debts.Outstanding, Is.EqualTo((Tasks * 1436L, Tasks)));

@@ -29,7 +29,7 @@ internal sealed class AttemptMaker(
     private readonly LogThrottle _notes = new(time);
 
     /// <summary>Finds out whether attempts fail because of this node. Set before the first attempt.</summary>
-    public IAttemptWatch? Watch { get; set; }
+    public IAttemptMonitor? Watch { get; set; }
 
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
     /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>

@@ -51,12 +51,12 @@ internal sealed class CallbackEndpoint
 
     public AdaptiveConcurrencyLimit AdaptiveConcurrencyLimit { get; }
 
-    public TimeoutWatch AllRequests { get; } = new();
+    public TimeoutMonitor AllRequests { get; } = new();
 
     /// <summary>
     /// Ignores the timeouts of retries. A run that hangs again and again says nothing about new runs.
     /// </summary>
-    public TimeoutWatch WithoutRetries { get; } = new();
+    public TimeoutMonitor WithoutRetries { get; } = new();
 
     /// <summary>Whether retries were held back while nothing succeeded. A success ends that. It limits nothing.
     /// </summary>

@@ -4,9 +4,9 @@ namespace XCron.Raft.Tests.Runtime;
 
 /// <summary>When a disk is taken for one that stands.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class DiskWatchTests
+internal sealed class DiskMonitorTests
 {
-    private readonly DiskWatch _watch = new(patienceMs: 1000);
+    private readonly DiskMonitor _watch = new(patienceMs: 1000);
 
     [SetUp]
     public void SetUp() => Assert.That(_watch.HealthAt(long.MaxValue - 1), Is.EqualTo(DiskHealth.Well));

@@ -6,7 +6,7 @@ namespace XCron.Raft.Cluster;
 /// Compares the address of a running node with the one that its cluster has for it. If they differ, either this node
 /// has moved, or a copy of its directory has taken its seat. Thread-safe.
 /// </summary>
-internal sealed class SeatWatch
+internal sealed class SeatMonitor
 {
     private readonly IMemberAccess _raft;
     private readonly Seat _seat;
@@ -32,7 +32,7 @@ internal sealed class SeatWatch
     private long? _answeredSince;
 
     /// <summary>Create this right after the start of the node.</summary>
-    public SeatWatch(IMemberAccess raft, Seat seat, PeerIdentity identity, ClusterTerms terms, TimeProvider time)
+    public SeatMonitor(IMemberAccess raft, Seat seat, PeerIdentity identity, ClusterTerms terms, TimeProvider time)
     {
         (_raft, _seat, _identity, _terms, _time) = (raft, seat, identity, terms, time);
         var (index, committed) = raft.LastCommitted;

@@ -6,7 +6,7 @@ namespace XCron.Raft.Grpc;
 /// <summary>
 /// Warns when work waits long in the thread pool. Kestrel and the HTTP client run there, so heartbeats wait as long.
 /// </summary>
-internal sealed class PoolWatch(TimeProvider time, ILogger logger) : IThreadPoolWorkItem
+internal sealed class PoolMonitor(TimeProvider time, ILogger logger) : IThreadPoolWorkItem
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Node.Cluster;
 /// <param name="interval">The time between two iterations.</param>
 /// <param name="requestTimeout">How long a proposal waits for its outcome.</param>
 /// <param name="time">The time of the cluster.</param>
-internal sealed class WriteWatch(
+internal sealed class WriteMonitor(
     IReplica replica, ILocalMembership membership, TimeSpan interval, TimeSpan requestTimeout, TimeProvider time)
     : IReplica
 {

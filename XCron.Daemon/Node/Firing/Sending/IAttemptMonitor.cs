@@ -4,7 +4,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>Finds out whether attempts fail because of this node. Thread-safe.</summary>
-internal interface IAttemptWatch
+internal interface IAttemptMonitor
 {
     /// <summary>Must return at once.</summary>
     void AttemptEnded(TargetId target, TaskDefinition definition, CallbackAnswer answer);

@@ -3,16 +3,16 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Cluster;
 
-internal sealed class ClockWatchTests
+internal sealed class ClockMonitorTests
 {
     private readonly List<string> _said = [];
-    private ClockWatch _watch = null!;
+    private ClockMonitor _watch = null!;
 
     [SetUp]
     public void SetUp()
     {
         _said.Clear();
-        _watch = new ClockWatch(new Member(new NodeId(2), "b:1"), new PeersTrace(new Listener<PeersTrace>(_said)));
+        _watch = new ClockMonitor(new Member(new NodeId(2), "b:1"), new PeersTrace(new Listener<PeersTrace>(_said)));
     }
 
     [Test]
@@ -39,7 +39,7 @@ internal sealed class ClockWatchTests
     public void A_clock_about_at_the_limit_is_not_told_of_again_and_again()
     {
         for (var i = 0; i < 10; i++)
-            _watch.Measured(ClockWatch.Limit + TimeSpan.FromMilliseconds(i % 2 == 0 ? 9 : -9), TimeSpan.Zero);
+            _watch.Measured(ClockMonitor.Limit + TimeSpan.FromMilliseconds(i % 2 == 0 ? 9 : -9), TimeSpan.Zero);
 
         Assert.That(_said, Has.Count.EqualTo(1));
     }

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// it does not depend on whatever keeps a task from running. It reads what to do from the state and keeps nothing in
 /// memory, so another node can take over at any time.
 /// </summary>
-internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSession self, TimeProvider time)
+internal sealed class DebtMonitor(ITaskReader tasks, IReplica replica, OwnerSession self, TimeProvider time)
 {
     /// <summary>
     /// One small command follows another, so that claims and results pass between them. <see cref="DebtWork"/> limits

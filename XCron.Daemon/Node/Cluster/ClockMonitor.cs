@@ -7,7 +7,7 @@ namespace XCron.Daemon.Node.Cluster;
 /// the same due times in the log, but the node that owns a task starts its runs by its own clock. If that clock is
 /// wrong, the runs are early or late.
 /// </summary>
-internal sealed class ClockWatch(Member peer, PeersTrace trace)
+internal sealed class ClockMonitor(Member peer, PeersTrace trace)
 {
     // With NTP, clocks differ by some milliseconds. Half a second means that nothing sets the clock.
     public static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(500);

@@ -4,7 +4,7 @@ namespace XCron.Daemon.Cli;
 /// Limits the wait for one node, at every stage of a call. The kernel of a frozen node still accepts connections and
 /// data, so such a node looks like a busy one. Only the busy one responds to a second, small request.
 /// </summary>
-internal sealed class NodeWatch : IAsyncDisposable
+internal sealed class NodeMonitor : IAsyncDisposable
 {
     /// <summary>After so long without progress, the node gets a probe.</summary>
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
@@ -21,7 +21,7 @@ internal sealed class NodeWatch : IAsyncDisposable
     /// <param name="probe">Sends the small request. It returns at any sign of life, and is cancelled otherwise.</param>
     /// <param name="maxSilence">How long even a living node may make no progress.</param>
     /// <param name="interrupt">Ctrl-C.</param>
-    public NodeWatch(
+    public NodeMonitor(
         Func<CancellationToken, Task> probe, TimeSpan maxSilence, TimeProvider time, CancellationToken interrupt)
     {
         _end = CancellationTokenSource.CreateLinkedTokenSource(interrupt);

@@ -5,7 +5,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Cluster;
 
-internal sealed class WriteWatchTests
+internal sealed class WriteMonitorTests
 {
     private static readonly byte[] Ordinary = TaskCommands.EncodeProbe();
     private static readonly byte[] Renewal = TaskCommands.EncodeRenew(new());
@@ -62,7 +62,7 @@ internal sealed class WriteWatchTests
         }
     }
 
-    private static WriteWatch WatchOf(IReplica replica, TimeProvider clock) =>
+    private static WriteMonitor WatchOf(IReplica replica, TimeProvider clock) =>
         new(replica, new OneOfSeveral(), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3), clock);
 
     private static ProposeOutcome OutcomeOf(char letter) => letter switch

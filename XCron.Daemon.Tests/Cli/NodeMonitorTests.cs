@@ -3,7 +3,7 @@ using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Cli;
 
-internal sealed class NodeWatchTests
+internal sealed class NodeMonitorTests
 {
     [TestCase(false, 0, 15)]
     [TestCase(false, 100, 115)]
@@ -13,7 +13,7 @@ internal sealed class NodeWatchTests
         bool isAlive, int secondsOfProgress, int expectedSeconds)
     {
         var clock = new ManualClock(0);
-        await using var watch = new NodeWatch(ProbeAsync, TimeSpan.FromSeconds(60), clock, CancellationToken.None);
+        await using var watch = new NodeMonitor(ProbeAsync, TimeSpan.FromSeconds(60), clock, CancellationToken.None);
         var givenUp = Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, watch.Token);
 
         while (await Task.WhenAny(givenUp, clock.TimerWithinAsync(10_000)) != givenUp)

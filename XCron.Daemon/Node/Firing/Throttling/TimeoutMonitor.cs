@@ -4,7 +4,7 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// Says whether an endpoint <i>hangs</i>, which means that its requests time out. It hangs from a timeout until a
 /// success that comes at least 10 s, and two timeouts, after the last timeout. Not thread-safe.
 /// </summary>
-internal sealed class TimeoutWatch
+internal sealed class TimeoutMonitor
 {
     private const int MinQuietMs = 10_000;
 

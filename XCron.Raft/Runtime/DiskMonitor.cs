@@ -6,7 +6,7 @@ namespace XCron.Raft.Runtime;
 /// </summary>
 /// <param name="patienceMs">How long writes can wait without any of them becoming durable. For a disk that was slow
 /// before, this is longer: it still makes progress, and the disks of the other nodes may be just as slow.</param>
-internal sealed class DiskWatch(long patienceMs)
+internal sealed class DiskMonitor(long patienceMs)
 {
     private const long LongestPatienceMs = 30_000;
 

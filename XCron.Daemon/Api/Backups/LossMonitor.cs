@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Backups;
 /// <param name="location">The setting [backup] to.</param>
 /// <param name="open">Opens that location.</param>
 /// <param name="tasks">Knows when this cluster began, and which losses were restored or accepted.</param>
-internal sealed class LossWatch(
+internal sealed class LossMonitor(
     string location, Func<IBackupStore> open, Func<Guid> clusterId, ITaskReader tasks, TimeProvider time)
 {
     /// <summary>For how long after its beginning a cluster counts as young, and searches.</summary>

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Node.Problems;
 /// Judges the silence of each member. Every node does so all the time, so the measurement does not start again when
 /// another node becomes the watcher.
 /// </summary>
-internal sealed class SilenceWatch(NodeId self, TimeProvider time)
+internal sealed class SilenceMonitor(NodeId self, TimeProvider time)
 {
     /// <summary>So much silence within a minute is a problem. It is longer than a restart takes.</summary>
     public static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(30);

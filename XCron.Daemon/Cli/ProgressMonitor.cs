@@ -6,7 +6,7 @@ using XCron.Daemon.Contract;
 namespace XCron.Daemon.Cli;
 
 /// <summary>Asks a node each second how far a long call has come, and shows that until it is disposed.</summary>
-internal sealed class ProgressWatch : IAsyncDisposable
+internal sealed class ProgressMonitor : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -16,8 +16,8 @@ internal sealed class ProgressWatch : IAsyncDisposable
 
     /// <param name="message">The call, which is not sent yet.</param>
     /// <param name="watch">Does not give up the node while the call moves on.</param>
-    public ProgressWatch(
-        HttpClient client, HttpRequestMessage message, ApiRequest request, NodeWatch watch, Terminal terminal,
+    public ProgressMonitor(
+        HttpClient client, HttpRequestMessage message, ApiRequest request, NodeMonitor watch, Terminal terminal,
         TimeProvider time)
     {
         message.Headers.Add(ProgressResponse.Header, _id);

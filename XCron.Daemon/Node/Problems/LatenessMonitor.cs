@@ -8,7 +8,7 @@ namespace XCron.Daemon.Node.Problems;
 /// Judges whether this node sends runs late. That goes by how long they have really waited, so that the overdue run of
 /// a task that was just resumed is no problem.
 /// </summary>
-internal sealed class LatenessWatch(ITaskReader tasks, UnsentRuns unsent, Func<TimeSpan> lateAfter, TimeProvider time)
+internal sealed class LatenessMonitor(ITaskReader tasks, UnsentRuns unsent, Func<TimeSpan> lateAfter, TimeProvider time)
 {
     /// <summary>Runs that were late at the start are soon sent. The reconciler must have time to see them.</summary>
     private static readonly TimeSpan StartIsShownFor = TimeSpan.FromSeconds(5);

@@ -7,7 +7,7 @@ namespace XCron.Raft.Runtime;
 /// Tells the core which links of this node work, and logs the broken links that a leader learns of.
 /// Owned by the loop.
 /// </summary>
-internal sealed class LinkWatch(RaftCore core, IRaftTransport transport, ILogger logger)
+internal sealed class LinkMonitor(RaftCore core, IRaftTransport transport, ILogger logger)
 {
     // A voter without a leader asks for votes at least once in two election timeouts.
     private const int LeaderlessTimeouts = 3;

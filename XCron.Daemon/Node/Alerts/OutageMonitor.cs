@@ -25,7 +25,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// </remarks>
 /// <param name="settled">Completes when the time can be trusted.</param>
 /// <param name="time">The time of the cluster.</param>
-internal sealed class OutageWatch(ITaskReader tasks, IClusterHealth cluster, Task settled, TimeProvider time)
+internal sealed class OutageMonitor(ITaskReader tasks, IClusterHealth cluster, Task settled, TimeProvider time)
     : IStateObserver
 {
     private const long MinGapMs = 60_000;

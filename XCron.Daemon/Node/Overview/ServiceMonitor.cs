@@ -12,7 +12,7 @@ namespace XCron.Daemon.Node.Overview;
 /// Thread-safe.
 /// </summary>
 /// <param name="lateAfter">Returns the setting late_after.</param>
-internal sealed class ServiceWatch(Func<TimeSpan> lateAfter, TimeProvider time)
+internal sealed class ServiceMonitor(Func<TimeSpan> lateAfter, TimeProvider time)
 {
     /// <summary>Further endpoints are judged by their host. Further hosts have no evidence.</summary>
     private const int MaxServices = 4096;

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// Keeps the log informed of the alert addresses of this node, so that it gets turns only for these. The owner of
 /// <see cref="Notifier.Shard"/> also removes the addresses that no member has.
 /// </summary>
-internal sealed class AddressWatch(
+internal sealed class AddressMonitor(
     ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, Func<NodeId, bool> isMember,
     TimeProvider time)
 {
