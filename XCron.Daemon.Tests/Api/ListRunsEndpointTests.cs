@@ -46,7 +46,7 @@ internal sealed class ListRunsEndpointTests
     {
         var task = await _running.CreateAsync("settle");
         _running.Start(task);
-        _running.GiveBack(task);
+        _running.Requeue(task);
 
         var runs = (await Host.GetAsync(Path)).Data.GetProperty("runs");
 

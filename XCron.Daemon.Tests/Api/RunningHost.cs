@@ -81,7 +81,7 @@ internal sealed class RunningHost
     }
 
     /// <summary>Gives back the attempt that was claimed, because it cannot be sent here.</summary>
-    public void GiveBack(long task)
+    public void Requeue(long task)
     {
         var run = State.Find(new TaskId(task))!.Run!;
         var recorded = _log.Apply(TaskCommands.EncodeFinish(Node, [new FinishAttempt

@@ -56,7 +56,7 @@ internal sealed class CallChecks(
         // If a node cannot connect and hands over, another node sends the run that the service has not seen.
         // The shard can also come back first. Then the same node sends it.
         var handedOver = calls.Zip(calls.Skip(1)).Count(pair =>
-            pair.First.IsRefused && (pair.First.Sender != pair.Second.Sender || task.WasGivenBack(pair.First)));
+            pair.First.IsRefused && (pair.First.Sender != pair.Second.Sender || task.WasRequeued(pair.First)));
         if (calls.Length - handedOver > 1 && IsSentOnce(task, calls[0].Run))
             wrong($"sent {calls.Length} times with max_attempts 1: {calls[0]}, {calls[^1]}");
     }

@@ -115,7 +115,7 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
     public bool IsSkip { get; init; }
 
     /// <summary>Whether the recorded result is that its node gave the attempt back.</summary>
-    public bool IsGivenBack { get; init; }
+    public bool IsRequeued { get; init; }
 
     /// <summary>The attempts that it opened.</summary>
     public IEnumerable<OpenRun> Granted()

@@ -210,7 +210,7 @@ internal sealed class HistoryCheckerTests
 
     [Test]
     public void With_max_attempts_1_a_node_may_send_again_only_what_was_refused_and_given_back(
-        [Values] bool isRefused, [Values] bool isGivenBack)
+        [Values] bool isRefused, [Values] bool isRequeued)
     {
         var history = new MadeHistory { MaxAttempts = 1 };
         history.Create(Minute);
@@ -218,13 +218,13 @@ internal sealed class HistoryCheckerTests
         history.GoTo(Minute + 5);
         history.Claim(Minute);
         history.Send(1, 1, Minute, status: 0, isRefused: isRefused);
-        if (isGivenBack)
-            history.GiveBack(1, 1);
+        if (isRequeued)
+            history.Requeue(1, 1);
         history.GoTo(Minute + 5000);
         history.Send(1, 2, Minute);
 
         var isTold = history.Judge(Minute + 30_000).Wrongs.Any(static wrong => wrong.Contains("with max_attempts 1"));
-        Assert.That(isTold, Is.EqualTo(!(isRefused && isGivenBack)));
+        Assert.That(isTold, Is.EqualTo(!(isRefused && isRequeued)));
     }
 
     [Test]

@@ -107,7 +107,7 @@ internal sealed class LogWitness(History history)
                         : LogKind.Finish,
                     Recorded = (attempt.RunSequence, attempt.Attempt, succeeded),
                     IsSkip = attempt.Outcome == AttemptOutcome.Skipped,
-                    IsGivenBack = attempt.Outcome == AttemptOutcome.Returned,
+                    IsRequeued = attempt.Outcome == AttemptOutcome.Returned,
                 };
             }
 

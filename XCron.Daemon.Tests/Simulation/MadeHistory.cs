@@ -139,7 +139,7 @@ internal sealed class MadeHistory
         Apply(TaskCommands.EncodeFinish(Owner, [result]));
     }
 
-    public void GiveBack(long run, int attempt) => Apply(TaskCommands.EncodeFinish(Owner, [new FinishAttempt
+    public void Requeue(long run, int attempt) => Apply(TaskCommands.EncodeFinish(Owner, [new FinishAttempt
     {
         TaskId = Task.Value,
         RunSequence = SequenceOf(run),

@@ -69,8 +69,8 @@ internal sealed class TaskChronicle(TaskId id, int story)
     public bool WasCancelled(long run) =>
         Log.Exists(happened => happened.Kind == LogKind.Cancel && happened.Before?.Runs.Find(run) is not null);
 
-    public bool WasGivenBack(TargetCall call) => Log.Exists(happened =>
-        happened.IsGivenBack && (happened.Recorded.Run, happened.Recorded.Attempt) == (call.Run, call.Attempt));
+    public bool WasRequeued(TargetCall call) => Log.Exists(happened =>
+        happened.IsRequeued && (happened.Recorded.Run, happened.Recorded.Attempt) == (call.Run, call.Attempt));
 
     public static TaskDefinition DefinitionOf(TaskRecord record) => EncodedDefinition.Decode(record.DefinitionBytes);
 }

@@ -85,7 +85,7 @@ internal sealed class ImportHandlerTests
                         DelayMs = 3,
                         Attempt = 2,
                         IsByHand = true,
-                        State = RunState.GivenBack,
+                        State = RunState.Requeued,
                     },
                     TestRuns.AwaitingRetry(3, 700, 4, retryAtMs: 950) with { Failures = 3 },
                 ]));

@@ -18,7 +18,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule IdsOfTimes => new(ClusterVersion.V03);
 
-    /// <summary>The counter of reclaimed attempts leaves out those that a node has given back unsent.</summary>
+    /// <summary>The counter of reclaimed attempts leaves out those that a node has requeued unsent.</summary>
     public static Rule ReturnsAreNoReclaims => new(ClusterVersion.V03);
 
     /// <summary>Watched tasks have a ledger, and their followers inherit it.</summary>

@@ -148,7 +148,7 @@ internal sealed class NameLookups
         {
             if (_underWay.TryGetValue(name, out var lookup))
             {
-                GiveBack(places);
+                Requeue(places);
                 return lookup;
             }
 
@@ -192,18 +192,18 @@ internal sealed class NameLookups
     {
         lock (_gate)
             _underWay.Remove(name);
-        GiveBack(places);
+        Requeue(places);
     }
 
     private static Channel<bool> NewPlaces()
     {
         var places = Channel.CreateBounded<bool>(MaxAtOnce);
         for (var place = 0; place < MaxAtOnce; place++)
-            GiveBack(places);
+            Requeue(places);
         return places;
     }
 
-    private static void GiveBack(Channel<bool> places)
+    private static void Requeue(Channel<bool> places)
     {
         if (!places.Writer.TryWrite(true))
             throw new UnreachableException("A place was given back that nobody had.");

@@ -45,7 +45,7 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
             if (!run.HasAttemptToCome || run.IsHeldBy(isPaused) || WaitsForOtherRun(task, run, order))
                 continue;
 
-            // A run without a time for its next attempt, such as one that was given back, waits since its claim.
+            // A run without a time for its next attempt, such as one that was requeued, waits since its claim.
             var sinceMs = run.RetryAtMs != 0 ? run.RetryAtMs : run.ClaimedMs;
 
             // Only with retry.for does the deadline apply to a run that has begun.

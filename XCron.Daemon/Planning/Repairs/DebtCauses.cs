@@ -107,7 +107,7 @@ internal static class DebtCauses
 
     private static DebtCause OfOpenRun(TaskRecord task, OpenRun run) => run.State switch
     {
-        RunState.NotBegun or RunState.GivenBack => OfWaiting(task, run),
+        RunState.NotBegun or RunState.Requeued => OfWaiting(task, run),
         RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
         RunState.AwaitingRetry => DebtCause.Retrying,
         RunState.Accepted => DebtCause.Running,

@@ -133,11 +133,11 @@ internal static class RestoredTask
 
     /// <summary>
     /// A run that waits neither for a time nor for a worker had an attempt in progress. No session of this cluster has
-    /// that attempt, so it is given back, and the task's owner claims it again.
+    /// that attempt, so it is requeued, and the task's owner claims it again.
     /// </summary>
     private static OpenRun WithoutSession(OpenRun run) =>
         run is { RetryAtMs: 0, IsWithWorker: false }
-            ? run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None }
+            ? run with { State = RunState.Requeued, ClaimedBy = OwnerSession.None }
             : run;
 
     /// <summary>

@@ -38,10 +38,10 @@ internal static class ClaimRules
 
     /// <summary>
     /// Whether the claimed attempt already has a slot in its queue. The attempt of a lost owner keeps its slot. An
-    /// attempt that was given back has released its slot.
+    /// attempt that was requeued has released its slot.
     /// </summary>
     public static bool HoldsSlot(TaskRecord record, ClaimRun claim) =>
-        claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.State != RunState.GivenBack;
+        claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.State != RunState.Requeued;
 
     /// <summary>Whether a finished task has been kept long enough, and may be removed.</summary>
     public static bool MaySweep(TaskRecord record, long nowMs) =>
@@ -53,7 +53,7 @@ internal static class ClaimRules
     {
         if (!run.WaitsForSending(nowMs))
             return false;
-        if (run.State == RunState.GivenBack && !MaySendAgain(record, run))
+        if (run.State == RunState.Requeued && !MaySendAgain(record, run))
             return false;
 
         return nowMs <= RetryWindow.LastStartMs(record, run, version);
@@ -161,7 +161,7 @@ internal static class ClaimRules
         // A pause holds the run, and no worker can have it. So the run only frees its slot in the queue. The owner
         // decides about the run after the resume.
         if (run is { IsHeld: true, MayBeAtWork: false })
-            return record.WithRun(run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None });
+            return record.WithRun(run with { State = RunState.Requeued, ClaimedBy = OwnerSession.None });
 
         // A worker may have the long job, so the run waits for a report.
         if (run.Job is { IsRevoked: false })

@@ -47,13 +47,13 @@ internal static class FinishRules
         return attempt.Outcome switch
         {
             // A run that a person has retried already had a result. A skip would replace that result, so the attempt is
-            // only given back.
-            AttemptOutcome.Skipped when run.IsReopened => GiveBack(record, run),
+            // only requeued.
+            AttemptOutcome.Skipped when run.IsReopened => Requeue(record, run),
             AttemptOutcome.Skipped => Skip(record, run, attempt, session),
 
             // Sending is no result yet. It notes that the request is about to go out, so it may reach the service.
             AttemptOutcome.Sending => record.WithRun(run.Announce()),
-            AttemptOutcome.Returned => GiveBack(record, run),
+            AttemptOutcome.Returned => Requeue(record, run),
 
             // A 202 counts only for a long job whose attempt is not yet known to have failed.
             AttemptOutcome.Accepted when run.Job is { IsRevoked: false } => JobRules.Accept(record, run, attempt.EndMs),
@@ -62,8 +62,8 @@ internal static class FinishRules
         };
     }
 
-    private static TaskRecord GiveBack(TaskRecord record, OpenRun run) =>
-        record.WithRun(run.GiveBack(record.Definition.IsSentAtMostOnce));
+    private static TaskRecord Requeue(TaskRecord record, OpenRun run) =>
+        record.WithRun(run.Requeue(record.Definition.IsSentAtMostOnce));
 
     private static TaskRecord RecordSuccessOrFailure(
         TaskRecord record, OpenRun run, FinishAttempt attempt, OwnerSession session, ClusterVersion version)

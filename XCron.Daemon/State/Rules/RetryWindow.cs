@@ -109,7 +109,7 @@ internal static class RetryWindow
         else if (command.NowMs > DeadlineOf(task, run))
         {
             // Store the time of the call, so that LastStartMs sees that the person has asked after the deadline. A run
-            // that was given back has no retry time, so ClaimedMs takes it.
+            // that was requeued has no retry time, so ClaimedMs takes it.
             run = run.RetryAtMs != 0 ? run with { RetryAtMs = command.NowMs } : run with { ClaimedMs = command.NowMs };
         }
 
@@ -169,7 +169,7 @@ internal static class RetryWindow
             return null;
 
         // A worker may have the job, so only its report or its silence ends the run. The job must not be sent again:
-        // an accepted run loses its retry time, and a run that was claimed or given back now counts as accepted.
+        // an accepted run loses its retry time, and a run that was claimed or requeued now counts as accepted.
         if (run.MayBeAtWork)
             return run.IsWithWorker ? task.WithRun(run with { RetryAtMs = 0 }) : JobRules.Accept(task, run, nowMs);
         return RunEnding.End(task, FailureOf(run, nowMs, version), claim.ExpireAtMs);

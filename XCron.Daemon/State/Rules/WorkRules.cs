@@ -84,7 +84,7 @@ internal static class WorkRules
     public static Work OfAbandoned(OpenRun run) => run.State switch
     {
         RunState.NotBegun or RunState.AwaitingRetry => Work.NotStarted,
-        RunState.Claimed or RunState.GivenBack => run.IsUnsent || run.IsReturned ? Work.NotStarted : Work.Unknown,
+        RunState.Claimed or RunState.Requeued => run.IsUnsent || run.IsReturned ? Work.NotStarted : Work.Unknown,
         RunState.Accepted or RunState.Stopping => Work.Unknown,
     };
 

@@ -79,7 +79,7 @@ internal sealed record OpenRun
     /// <summary>
     /// Whether it is certain that no attempt of the run was sent yet. While this is set, a session writes
     /// <see cref="AttemptOutcome.Sending"/> to the log before it sends. It is set only for tasks with max_attempts 1,
-    /// and for runs that were given back.
+    /// and for runs that were requeued.
     /// </summary>
     public bool IsUnsent { get; init; }
 
@@ -103,7 +103,7 @@ internal sealed record OpenRun
     public FinishedRun? DecidingAttempt { get; init; }
 
     /// <summary>
-    /// Whether the session has given the current attempt back unsent. An imported attempt is given back too, but may
+    /// Whether the session has requeued the current attempt unsent. An imported attempt is requeued too, but may
     /// have been sent.
     /// </summary>
     public bool IsReturned { get; init; }
@@ -151,7 +151,7 @@ internal sealed record OpenRun
     public bool HasAttemptToCome => WaitsForSending(long.MaxValue);
 
     /// <summary>Whether an attempt has failed, and the next one has not begun.</summary>
-    public bool IsRetrying => State == RunState.AwaitingRetry || (State == RunState.GivenBack && Failures > 0);
+    public bool IsRetrying => State == RunState.AwaitingRetry || (State == RunState.Requeued && Failures > 0);
 
     /// <summary>The earliest time of the next attempt. 0 if the run is not retrying, or if a pause holds it.</summary>
     public long NextAttemptMs
@@ -161,7 +161,7 @@ internal sealed record OpenRun
             if (!IsRetrying || IsHeld)
                 return 0;
 
-            // An attempt that was given back has no retry time. It has been due since it was claimed.
+            // A requeued attempt has no retry time, so treat it as due since its claim.
             return RetryAtMs != 0 ? RetryAtMs : ClaimedMs;
         }
     }
@@ -186,7 +186,7 @@ internal sealed record OpenRun
     /// <summary>Whether an attempt has no outcome yet. Other runs of the task then overlap this one.</summary>
     public bool IsUnderWay => State switch
     {
-        RunState.Claimed or RunState.GivenBack or RunState.Accepted or RunState.Stopping => true,
+        RunState.Claimed or RunState.Requeued or RunState.Accepted or RunState.Stopping => true,
         RunState.NotBegun or RunState.AwaitingRetry => false,
     };
 
@@ -194,14 +194,14 @@ internal sealed record OpenRun
     public bool IsWithWorker => State switch
     {
         RunState.Accepted or RunState.Stopping => true,
-        RunState.NotBegun or RunState.Claimed or RunState.GivenBack or RunState.AwaitingRetry => false,
+        RunState.NotBegun or RunState.Claimed or RunState.Requeued or RunState.AwaitingRetry => false,
     };
 
     /// <summary>Whether a worker has the long job, or may have it although no 202 is recorded.</summary>
     public bool MayBeAtWork => State switch
     {
         RunState.Accepted or RunState.Stopping => true,
-        RunState.Claimed or RunState.GivenBack => Job is { IsRevoked: false } job && (!IsUnsent || job.IsInDoubt),
+        RunState.Claimed or RunState.Requeued => Job is { IsRevoked: false } job && (!IsUnsent || job.IsInDoubt),
         RunState.NotBegun or RunState.AwaitingRetry => false,
     };
 
@@ -209,7 +209,7 @@ internal sealed record OpenRun
     public bool IsUntouched => State switch
     {
         RunState.NotBegun => true,
-        RunState.GivenBack => IsUnsent && Failures == 0 && !MayBeAtWork,
+        RunState.Requeued => IsUnsent && Failures == 0 && !MayBeAtWork,
         RunState.Claimed or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => false,
     };
 
@@ -233,7 +233,7 @@ internal sealed record OpenRun
     /// <summary>Whether the run waits for its turn. Lists then show it as waiting instead of running.</summary>
     public bool IsWaiting => State switch
     {
-        RunState.NotBegun or RunState.GivenBack => true,
+        RunState.NotBegun or RunState.Requeued => true,
         RunState.Claimed or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => false,
     };
 
@@ -257,7 +257,7 @@ internal sealed record OpenRun
     {
         RunState.Claimed => true,
         RunState.Accepted or RunState.Stopping => Job!.Queue == queue,
-        RunState.NotBegun or RunState.GivenBack or RunState.AwaitingRetry => false,
+        RunState.NotBegun or RunState.Requeued or RunState.AwaitingRetry => false,
     };
 
     /// <summary>Whether the run must wait until its task is resumed.</summary>
@@ -275,7 +275,7 @@ internal sealed record OpenRun
     }
 
     /// <summary>Whether its next attempt is due.</summary>
-    public bool WaitsForSending(long nowMs) => State == RunState.GivenBack || (RetryAtMs != 0 && RetryAtMs <= nowMs);
+    public bool WaitsForSending(long nowMs) => State == RunState.Requeued || (RetryAtMs != 0 && RetryAtMs <= nowMs);
 
     /// <summary>Whether an attempt has failed since the run was in that former state.</summary>
     public bool HasFailedSince(OpenRun former) =>
@@ -289,7 +289,7 @@ internal sealed record OpenRun
     public bool IsLost(Ownership owners, long nowMs) => State switch
     {
         RunState.Claimed => !owners.IsAlive(ClaimedBy),
-        RunState.GivenBack => !IsHeld,
+        RunState.Requeued => !IsHeld,
 
         // The request of the long job got no response, and no worker has reported by the time of the retry.
         RunState.Accepted => !IsHeld && RetryAtMs != 0 && RetryAtMs <= nowMs,
@@ -319,9 +319,9 @@ internal sealed record OpenRun
     public OpenRun Announce() => this with { IsUnsent = false };
 
     /// <summary>The session has not sent its attempt and never will.</summary>
-    public OpenRun GiveBack(bool isSentAtMostOnce) => this with
+    public OpenRun Requeue(bool isSentAtMostOnce) => this with
     {
-        State = RunState.GivenBack,
+        State = RunState.Requeued,
         ClaimedBy = OwnerSession.None,
 
         // The whole run is unsent if no earlier attempt was sent. The first attempt has none before it. With

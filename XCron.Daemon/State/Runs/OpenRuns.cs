@@ -218,7 +218,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     }
 
     /// <summary>
-    /// Whether an attempt belongs to another session or was given back, so that the owner may have to take it over.
+    /// Whether an attempt belongs to another session or was requeued, so that the owner may have to take it over.
     /// </summary>
     public bool HasAttemptToTakeOver(OwnerSession owner)
     {
@@ -227,7 +227,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
             var isForeign = run.State switch
             {
                 RunState.Claimed => run.ClaimedBy != owner,
-                RunState.GivenBack => !run.IsHeld,
+                RunState.Requeued => !run.IsHeld,
                 RunState.NotBegun or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => false,
             };
             if (isForeign)

@@ -13,10 +13,10 @@ internal enum RunState
     Claimed,
 
     /// <summary>
-    /// An attempt was given back or imported, so no session has it. The owner of the task claims the run again, before
+    /// An attempt was requeued or imported, so no session has it. The owner of the task claims the run again, before
     /// any new due time.
     /// </summary>
-    GivenBack,
+    Requeued,
 
     /// <summary>An attempt has failed, and the next one has a time.</summary>
     AwaitingRetry,

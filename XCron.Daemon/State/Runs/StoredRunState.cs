@@ -9,14 +9,14 @@ namespace XCron.Daemon.State.Runs;
 /// </summary>
 internal static class StoredRunState
 {
-    // This made-up session marks a run that was given back. No process has it, because real incarnations are odd.
-    private static readonly OwnerSession GivenBack = new(NodeId.None, 2);
+    // This made-up session marks a run that was requeued. No process has it, because real incarnations are odd.
+    private static readonly OwnerSession Requeued = new(NodeId.None, 2);
 
     /// <summary>The value for the field claimed_by.</summary>
     public static OwnerSession SessionOf(OpenRun run) => run.State switch
     {
         RunState.Claimed => run.ClaimedBy,
-        RunState.GivenBack => GivenBack,
+        RunState.Requeued => Requeued,
         RunState.NotBegun or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => OwnerSession.None,
     };
 
@@ -24,7 +24,7 @@ internal static class StoredRunState
     /// The state that follows from the field claimed_by, and from whether the run has had an attempt.
     /// </summary>
     public static RunState StateOf(OwnerSession stored, bool hasBegun) =>
-        stored == GivenBack ? RunState.GivenBack
+        stored == Requeued ? RunState.Requeued
         : !stored.IsNone ? RunState.Claimed
         : hasBegun ? RunState.AwaitingRetry
         : RunState.NotBegun;
@@ -36,5 +36,5 @@ internal static class StoredRunState
         : RunState.Accepted;
 
     /// <summary>The real session in the field claimed_by, or none.</summary>
-    public static OwnerSession ClaimerOf(OwnerSession stored) => stored == GivenBack ? OwnerSession.None : stored;
+    public static OwnerSession ClaimerOf(OwnerSession stored) => stored == Requeued ? OwnerSession.None : stored;
 }

@@ -152,7 +152,7 @@ internal sealed class CounterTally
         {
             RunState.AwaitingRetry or RunState.Accepted => Counter.Retries,
             RunState.Claimed => Counter.Reclaims,
-            RunState.GivenBack => version.Has(Rule.ReturnsAreNoReclaims) ? null : Counter.Reclaims,
+            RunState.Requeued => version.Has(Rule.ReturnsAreNoReclaims) ? null : Counter.Reclaims,
             RunState.NotBegun or RunState.Stopping => null,
         };
     }

@@ -589,7 +589,7 @@ internal sealed class ExportImportTests
         [
             .. before.Runs.Select(run => run with
             {
-                State = run.IsUnderWay ? RunState.GivenBack : run.State,
+                State = run.IsUnderWay ? RunState.Requeued : run.State,
                 ClaimedBy = OwnerSession.None,
                 ClaimedMs = 0,
                 LastAttempt = null,
@@ -597,7 +597,7 @@ internal sealed class ExportImportTests
         ];
         Assert.That(after.Runs.ToArray(), Is.EqualTo(expected), $"{before.Id}");
         Assert.That(after.Runs.CountUnderWay(), Is.EqualTo(before.Runs.CountUnderWay()), $"{before.Id}");
-        Assert.That(after.Run!.State, Is.EqualTo(RunState.GivenBack), "no node of this cluster");
+        Assert.That(after.Run!.State, Is.EqualTo(RunState.Requeued), "no node of this cluster");
         Assert.That(
             (after.NextDueMs, after.QueuedDueMs, after.RunSequence, after.Phase),
             Is.EqualTo((before.NextDueMs, before.QueuedDueMs, before.RunSequence, before.Phase)));

@@ -50,7 +50,7 @@ internal sealed class SendPermitTests
     [
         new(Made, 0, 1),
         new(new SendOutcome.CutOff(), 0, 1),
-        new(new SendOutcome.GivenBack(), 0, 2),
+        new(new SendOutcome.Requeued(), 0, 2),
         new(new SendOutcome.Postponed(), 1, 1),
     ];
 
@@ -58,7 +58,7 @@ internal sealed class SendPermitTests
     [
         new("deleted", new SendOutcome.Gone(), 0),
         new("no right to send", new SendOutcome.Postponed(), 1),
-        new("queue paused", new SendOutcome.GivenBack(), 0),
+        new("queue paused", new SendOutcome.Requeued(), 0),
         new("deadline passed", new SendOutcome.PastDeadline(), 0),
     ];
 
@@ -106,13 +106,13 @@ internal sealed class SendPermitTests
         var mayWrite = _permit.MayWrite();
         _permit.Close(_permit.Withheld);
 
-        Assert.That(_permit.Withheld, Is.TypeOf<SendOutcome.GivenBack>());
+        Assert.That(_permit.Withheld, Is.TypeOf<SendOutcome.Requeued>());
         Assert.That((mayWrite, _limiter.Open, FreeTokens()), Is.EqualTo((false, 0, 1)));
     }
 
     [TestCase("nothing", null)]
     [TestCase("no right to send", typeof(SendOutcome.Postponed))]
-    [TestCase("queue moved", typeof(SendOutcome.GivenBack))]
+    [TestCase("queue moved", typeof(SendOutcome.Requeued))]
     public async Task After_waiting_for_its_token_a_permit_checks_again(string obstacle, Type? expected)
     {
         for (var other = 0; other < 2; other++)

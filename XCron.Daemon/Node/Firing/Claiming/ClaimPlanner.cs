@@ -147,7 +147,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     }
 
     /// <summary>
-    /// Finds an attempt that no living session has. Attempts that were given back come last, because they may
+    /// Finds an attempt that no living session has. Attempts that were requeued come last, because they may
     /// have to wait for the slots that lost attempts still hold in their queue.
     /// </summary>
     private OpenRun? FindLost(OpenRuns runs, Ownership? owners, long nowMs)
@@ -155,7 +155,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         OpenRun? returned = null;
         foreach (var run in runs)
         {
-            if (run is { State: RunState.GivenBack, IsHeld: false })
+            if (run is { State: RunState.Requeued, IsHeld: false })
                 returned ??= run;
             else if (run.ClaimedBy != self && run.IsLost(owners ?? Ownership.Nobody, nowMs))
                 return run;

@@ -405,7 +405,7 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>
-    /// The time by which a run is sorted in its queue. A queued time, and an attempt that was given back, keep the
+    /// The time by which a run is sorted in its queue. A queued time, and an attempt that was requeued, keep the
     /// position of the time at which they were first due.
     /// </summary>
     private static long FirstDueMs(TaskRecord task, long wakeMs)
@@ -413,7 +413,7 @@ internal sealed class TaskAgenda
         var dueMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs;
         foreach (var run in task.Runs)
         {
-            if (run.State == RunState.GivenBack)
+            if (run.State == RunState.Requeued)
                 dueMs = run.NotBeforeMs;
         }
 
@@ -436,7 +436,7 @@ internal sealed class TaskAgenda
                     run.ClaimedBy == _self && task.Definition.Overlap == Overlap.Allow,
                 RunState.Accepted or RunState.Stopping =>
                     run.CanExpire && task.Definition.Overlap == Overlap.Allow,
-                RunState.NotBegun or RunState.GivenBack or RunState.AwaitingRetry => true,
+                RunState.NotBegun or RunState.Requeued or RunState.AwaitingRetry => true,
             };
         }
 

@@ -132,7 +132,7 @@ internal sealed class AttemptDispatcher(
         {
             // Shed has the retries that stopped waiting for a slot because their endpoint began to hang.
             foreach (var ticket in _slots.Shed)
-                _ending.Add((ticket, new SendOutcome.GivenBack()));
+                _ending.Add((ticket, new SendOutcome.Requeued()));
             _slots.Shed.Clear();
             TryStartRunner();
         }
@@ -207,7 +207,7 @@ internal sealed class AttemptDispatcher(
             _slots.Add(ticket with { ExtraSlots = ushort.CreateSaturating(extraSlots) });
     }
 
-    /// <summary>Decides for each postponed attempt whether to try it, give it back, drop it, or keep it.</summary>
+    /// <summary>Decides for each postponed attempt whether to try it, requeue it, drop it, or keep it.</summary>
     private void CheckPostponed()
     {
         _isCheckDue = false;
@@ -216,7 +216,7 @@ internal sealed class AttemptDispatcher(
         {
             lock (_gate)
                 _slots.TakeWaiting(tickets);
-            SendOutcome givenBack = new SendOutcome.GivenBack();
+            SendOutcome givenBack = new SendOutcome.Requeued();
             _ending.AddRange(tickets.Select(ticket => (ticket, givenBack)));
             return;
         }
@@ -228,7 +228,7 @@ internal sealed class AttemptDispatcher(
             {
                 // This machine could not send it, and the task has a new owner, which may do better.
                 case SendVerdict.Clear when ticket.LackedResource && !check.IsOwned(record!):
-                    _ending.Add((ticket, new SendOutcome.GivenBack()));
+                    _ending.Add((ticket, new SendOutcome.Requeued()));
                     break;
                 case SendVerdict.Clear when !ticket.LackedResource:
                     AddWaiting(ticket, record!.DefinitionBytes.Length);

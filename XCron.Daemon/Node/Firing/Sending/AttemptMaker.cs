@@ -44,7 +44,7 @@ internal sealed class AttemptMaker(
 
         // A slow call has left its lane, so it cannot wait there for another try.
         if (permit.IsSlow && outcome is SendOutcome.Postponed)
-            outcome = new SendOutcome.GivenBack();
+            outcome = new SendOutcome.Requeued();
         await SettleAsync(permit, outcome, stopping);
 
         // The job is accepted, but its connection counts towards the limits of its target until the response ends.
@@ -53,7 +53,7 @@ internal sealed class AttemptMaker(
         return outcome;
     }
 
-    /// <summary>Ends an attempt without trying it, because it is gone or is given back.</summary>
+    /// <summary>Ends an attempt without trying it, because it is gone or is requeued.</summary>
     public ValueTask EndAsync(AttemptTicket ticket, SendOutcome outcome, CancellationToken stopping) =>
         SettleAsync(new SendPermit(ticket, check, time), outcome, stopping);
 
@@ -97,12 +97,12 @@ internal sealed class AttemptMaker(
                 var result = results.Of(permit.Record, permit.Definition, made);
                 var failsWithoutReachingService = result is { Work: (int)Work.NotStarted, RetryAtMs: 0 };
                 return Watch is not null && failsWithoutReachingService
-                    ? FailOrGiveBackAsync(permit, result, stopping)
+                    ? FailOrRequeueAsync(permit, result, stopping)
                     : batcher.AddAsync(result, stopping);
             case SendOutcome.PastDeadline:
                 return batcher.AddAsync(results.OfSkipped(permit.Record), stopping);
-            case SendOutcome.GivenBack:
-                return batcher.AddAsync(AttemptResults.OfGivenBack(ticket), stopping);
+            case SendOutcome.Requeued:
+                return batcher.AddAsync(AttemptResults.OfRequeued(ticket), stopping);
             case SendOutcome.Gone:
                 inbox.Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
                 return ValueTask.CompletedTask;
@@ -116,10 +116,10 @@ internal sealed class AttemptMaker(
     /// <summary>
     /// If only this node cannot reach the service, another node gets the attempt, and the run goes on.
     /// </summary>
-    private async ValueTask FailOrGiveBackAsync(SendPermit permit, FinishAttempt failure, CancellationToken stopping)
+    private async ValueTask FailOrRequeueAsync(SendPermit permit, FinishAttempt failure, CancellationToken stopping)
     {
         var handsOver = await Watch!.HandsOverAsync(permit.Definition, stopping);
-        await batcher.AddAsync(handsOver ? AttemptResults.OfGivenBack(permit.Ticket) : failure, stopping);
+        await batcher.AddAsync(handsOver ? AttemptResults.OfRequeued(permit.Ticket) : failure, stopping);
     }
 
     private void EndRequest(SendPermit permit, in BegunRequest request, SendOutcome outcome)

@@ -28,7 +28,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     /// </summary>
     private const int ShareOfAnswers = 100;
 
-    public static FinishAttempt OfGivenBack(in AttemptTicket ticket) => new()
+    public static FinishAttempt OfRequeued(in AttemptTicket ticket) => new()
     {
         TaskId = ticket.Task.Value,
         RunSequence = ticket.RunSequence,

@@ -34,7 +34,7 @@ internal abstract record SendOutcome
     public sealed record Postponed(bool IsShortage = false) : SendOutcome;
 
     /// <summary>Not sent: the owner of the task claims the run again, when its queue allows it.</summary>
-    public sealed record GivenBack : SendOutcome;
+    public sealed record Requeued : SendOutcome;
 
     /// <summary>Not sent: the run was claimed in time, but then waited for a slot until its deadline.</summary>
     public sealed record PastDeadline : SendOutcome;

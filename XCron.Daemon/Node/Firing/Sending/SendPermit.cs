@@ -50,7 +50,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
 
     /// <summary>The outcome of an attempt for which <see cref="MayWrite"/> returned false.</summary>
     public SendOutcome Withheld =>
-        _rate == RateVerdict.Refused ? new SendOutcome.GivenBack() : new SendOutcome.Postponed();
+        _rate == RateVerdict.Refused ? new SendOutcome.Requeued() : new SendOutcome.Postponed();
 
     /// <returns>Null if the request may be sent. Otherwise the outcome of the attempt.</returns>
     public async ValueTask<SendOutcome?> AcquireAsync(CancellationToken stopping) =>
@@ -72,8 +72,8 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
 
     /// <summary>
     /// Returns an unused token. Unless the attempt is postponed, it stops counting towards the limits of its queue at
-    /// once, and not when its result is recorded. Otherwise an attempt that is given back would keep the queue
-    /// overbooked while a slow disk writes, and <see cref="CheckQueue"/> would give back all the others too.
+    /// once, and not when its result is recorded. Otherwise an attempt that is requeued would keep the queue
+    /// overbooked while a slow disk writes, and <see cref="CheckQueue"/> would requeue all the others too.
     /// </summary>
     public void Close(SendOutcome outcome)
     {
@@ -104,14 +104,14 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     }
 
     /// <summary>The attempt may have been claimed before its queue was paused or got a lower limit.</summary>
-    private SendOutcome.GivenBack? CheckQueue()
+    private SendOutcome.Requeued? CheckQueue()
     {
         if (Record.Queue is not { Limits: var limits } queue)
             return null;
         var isHeldBack = limits.IsPaused
             || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
             || (limits.MaxPerSecond > 0 && ticket.Limiter?.IsOverbooked(limits.MaxPerSecond) == true);
-        return isHeldBack ? new SendOutcome.GivenBack() : null;
+        return isHeldBack ? new SendOutcome.Requeued() : null;
     }
 
     /// <summary>A damaged definition fails its run, and not the node.</summary>
@@ -132,10 +132,10 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     }
 
     /// <summary>
-    /// A retry is given back if its time is over or a pause holds it. The owner then ends the run, or lets it wait. In
+    /// A retry is requeued if its time is over or a pause holds it. The owner then ends the run, or lets it wait. In
     /// a one-time task with retry.for, the same holds for the first attempt.
     /// </summary>
-    private SendOutcome.GivenBack? CheckRetryWindow() => IsInRetryWindow(Record) ? null : new SendOutcome.GivenBack();
+    private SendOutcome.Requeued? CheckRetryWindow() => IsInRetryWindow(Record) ? null : new SendOutcome.Requeued();
 
     private bool IsInRetryWindow(TaskRecord task)
     {
@@ -178,7 +178,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         if (Record.Queue is null || ticket.Limiter is not { } limiter)
             return null;
         if (limiter.TakeToken() is not { } wait)
-            return new SendOutcome.GivenBack();
+            return new SendOutcome.Requeued();
 
         _tokenFrom = limiter;
         if (wait == TimeSpan.Zero)
@@ -190,7 +190,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
 
         // If the queue has a new owner, that one uses the rate now.
         if (!check.IsOwned(ticket))
-            return new SendOutcome.GivenBack();
+            return new SendOutcome.Requeued();
         return IsStillClear(out _) ? null : new SendOutcome.Postponed();
     }
 

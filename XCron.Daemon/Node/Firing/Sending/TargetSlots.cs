@@ -44,7 +44,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
     /// <summary>
     /// Retries that were claimed before their endpoint began to hang. They would wait here for minutes, and miss their
-    /// last attempt. The caller gives them back, so that they wait in their ready queues like the others.
+    /// last attempt. The caller requeues them, so that they wait in their ready queues like the others.
     /// </summary>
     public List<AttemptTicket> Shed { get; } = [];
 
