@@ -47,9 +47,9 @@ internal static class CreateTasksHandler
             throw new InvalidDataException($"This version does not know the task type {(int)type}.");
 
         // If a task has the name already, the same definition means a repeated request, and another one is refused.
-        // Only an old failed one-time task gives way: it is removed, so that its name becomes free.
+        // Only an old failed one-time task is evicted: it is removed, so that its name becomes free.
         var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
-        if (holder is { GivesWay: false })
+        if (holder is { IsEvictable: false })
         {
             var isSame = holder.Definition.Bytes.SequenceEqual(entry.Definition.Bytes);
             return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder.Id, Existing: isSame);

@@ -83,12 +83,12 @@ internal static class RestoreHandler
         var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
 
         // An old failed one-time task is kept beyond its usual removal, only so that a person can still retry it. It
-        // gives way if both tasks want the name. If it is the backup's task, it is left out, and that is no error. If
+        // is evicted if both tasks want the name. If it is the backup's task, it is left out, and that is no error. If
         // it is the cluster's task (the holder), Displace removes it below.
         var isOldFailedOneTime = task.KeptUntilMs != 0;
         if (holder is not null && isOldFailedOneTime)
             return ResultCode.Unchanged;
-        if (holder is { GivesWay: false })
+        if (holder is { IsEvictable: false })
             return ResultCode.NameTaken;
         if (!tables.Queues.TryFind(task.Definition.Span, out var queue))
             return ResultCode.NoSuchQueue;

@@ -205,7 +205,7 @@ internal sealed record TaskRecord
     /// Whether it is a failed one-time task that is only kept until <see cref="KeptUntilMs"/>. It is removed earlier if
     /// something needs its name, its queue or its memory.
     /// </summary>
-    public bool GivesWay => KeptUntilMs != 0 && !IsNeverSwept;
+    public bool IsEvictable => KeptUntilMs != 0 && !IsNeverSwept;
 
     /// <summary>Whether a due time gets no run, because it was dismissed.</summary>
     public bool Skips(long timeMs)

@@ -38,11 +38,11 @@ internal interface ITaskLookup
 internal static class TaskLookups
 {
     /// <summary>
-    /// The task that keeps others from taking a name, or null. A task that <see cref="TaskRecord.GivesWay"/> does not
-    /// count.
+    /// The task that keeps others from taking a name, or null. A task that <see cref="TaskRecord.IsEvictable"/> does
+    /// not count.
     /// </summary>
     public static TaskRecord? FindHolder(this ITaskLookup state, string name) =>
-        state.FindByName(name) is { GivesWay: false } holder ? holder : null;
+        state.FindByName(name) is { IsEvictable: false } holder ? holder : null;
 
     /// <summary>Whether the task has a follower with "fails" or "ends", which runs when a run of it fails.</summary>
     public static bool HasFallback(this ITaskLookup tasks, TaskRecord? task)

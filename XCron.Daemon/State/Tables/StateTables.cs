@@ -14,7 +14,7 @@ namespace XCron.Daemon.State.Tables;
 /// </summary>
 /// <remarks>
 /// In a pair of parameters "before" and "after", before is null for a new task, and after is null for a removed task. A
-/// failed one-time task that is kept only so that a person can repair it "gives way": it is removed as soon as
+/// failed one-time task that is kept only so that a person can repair it is evictable: it is removed as soon as
 /// something needs its name, its queue or its memory.
 /// </remarks>
 internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) : ITaskLookup
@@ -84,7 +84,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();
 
-    /// <summary>The tasks that give way when their queue is deleted.</summary>
+    /// <summary>The tasks that are evicted when their queue is deleted.</summary>
     public TaskIndex KeptInQueues { get; } = TaskIndex.ByQueue();
 
     public DroppedFailures Dropped { get; } = new();
@@ -251,7 +251,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>
-    /// Sweeps a task that has expired or gives way, and notes its due time and any unrepaired failure.
+    /// Sweeps a task that has expired or is evicted, and notes its due time and any unrepaired failure.
     /// </summary>
     public void Retire(TaskRecord record, long nowMs)
     {
@@ -262,22 +262,22 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>
-    /// Removes the task if it <see cref="TaskRecord.GivesWay"/>. The state has no clock, so the removal gets the latest
-    /// of three times, any of which can be 0: <paramref name="nowMs"/>, which only a create passes, the time of the
-    /// command's author, and the time at which the task expires.
+    /// Removes the task if it <see cref="TaskRecord.IsEvictable"/>. The state has no clock, so the removal gets the
+    /// latest of three times, any of which can be 0: <paramref name="nowMs"/>, which only a create passes, the time of
+    /// the command's author, and the time at which the task expires.
     /// </summary>
     public void Displace(TaskRecord? kept, long nowMs = 0)
     {
-        if (kept is { GivesWay: true })
+        if (kept is { IsEvictable: true })
             Retire(kept, Math.Max(Math.Max(nowMs, Changes.TimeMs), kept.ExpireAtMs));
     }
 
     /// <summary>Updates the indexes that follow from the records alone.</summary>
     public void Index(TaskRecord? before, TaskRecord? after)
     {
-        if (before is { GivesWay: true })
+        if (before is { IsEvictable: true })
             KeptInQueues.Remove(before);
-        if (after is { GivesWay: true })
+        if (after is { IsEvictable: true })
             KeptInQueues.Add(after);
         PauseEnds.TaskChanged(before, after);
         Pauses.TaskChanged(before, after);
