@@ -65,7 +65,7 @@ internal sealed class ClusterView(
     public bool IsAlone => raft.IsAlone;
 
     /// <summary>How long the oldest unsent run has been due. 0 if only tasks with "alert": false are late.</summary>
-    public long OldestOverdueMs => Lateness.Verdict.AreAllQuiet ? 0 : Firing.OldestOverdueMs;
+    public long OldestOverdueMs => Lateness.Verdict.AreAllMuted ? 0 : Firing.OldestOverdueMs;
 
     public bool IsUpToDate => readiness.IsUpToDate;
 
@@ -242,8 +242,8 @@ internal sealed class ClusterView(
             Certificates = { certificates.ToDictionary(static one => one.Setting, static one => one.EndMs) },
             CertificateStarts = { certificates.ToDictionary(static one => one.Setting, static one => one.StartMs) },
             OldestOverdueMs = OldestOverdueMs,
-            LateMs = lateness.AreAllQuiet ? 0 : lateness.LateMs,
-            QuietLateMs = lateness.AreAllQuiet ? lateness.LateMs : 0,
+            LateMs = lateness.AreAllMuted ? 0 : lateness.LateMs,
+            QuietLateMs = lateness.AreAllMuted ? lateness.LateMs : 0,
             FullHost = lateness.FullHost ?? "",
             MayBeLate = lateness.IsUnknown,
             MissedServices = Handover.MissedServices ?? "",

@@ -15,31 +15,31 @@ internal sealed class IncompleteFamilies(ProblemLimits limits, AlertedTasks aler
     /// <summary>With so many open alerts for each place in the list, further problems only join the rest.</summary>
     private const int MaxAlertsPerPlace = 10;
 
-    // Quiet periodic tasks are kept apart, so that they do not take its name from a task that needs an alert.
+    // Muted periodic tasks are kept apart, so that they do not take its name from a task that needs an alert.
     private readonly Dictionary<(bool IsPeriodic, bool IsQuiet), Table> _tables = [];
     private readonly Parts _rest = new();
 
     public void Add(TaskId id, EncodedDefinition task, IncompleteRun run) => Add(id, task, run, task.IsWithoutAlert);
 
-    public void Add(TaskId id, EncodedDefinition task, IncompleteRun run, bool isQuiet)
+    public void Add(TaskId id, EncodedDefinition task, IncompleteRun run, bool isMuted)
     {
-        // Nothing reports on the suspended runs of a quiet task. The figures of endpoints count all tasks.
-        isQuiet &= !isByEndpoint;
-        if (isQuiet && run.IsSuspended)
+        // Nothing reports on the suspended runs of a muted task. The figures of endpoints count all tasks.
+        isMuted &= !isByEndpoint;
+        if (isMuted && run.IsSuspended)
             return;
         var part = run switch
         {
             { IsSuspended: true } => IncompletePart.Suspended,
-            _ when isQuiet => IncompletePart.Quiet,
+            _ when isMuted => IncompletePart.Muted,
             _ => run.IsProblem ? IncompletePart.Problem : IncompletePart.Notice,
         };
 
-        var alertedAs = isQuiet ? null : alerted.Find(id, task);
+        var alertedAs = isMuted ? null : alerted.Find(id, task);
         if (alertedAs is not null)
             run = run with { Traits = run.Traits | IncompleteTraits.Alerted };
 
         var isPeriodic = task.Type == TaskType.Periodic;
-        var table = CollectionsMarshal.GetValueRefOrAddDefault(_tables, (isPeriodic, isPeriodic && isQuiet), out _)
+        var table = CollectionsMarshal.GetValueRefOrAddDefault(_tables, (isPeriodic, isPeriodic && isMuted), out _)
             ??= new(new(isByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, limits.MaxGroups));
         var group = table.Find(task, alertedAs);
         (group?.All ?? _rest).Of(part).Add(id, task, run);

@@ -298,6 +298,6 @@ internal enum IncompletePart
     Notice,
 
     /// <summary>The runs of tasks with "alert": false.</summary>
-    Quiet,
+    Muted,
     Suspended,
 }

@@ -50,26 +50,26 @@ internal sealed class UnsentRuns(ITaskReader tasks, NodeId node, SlotLimits slot
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            var isQuiet = task.Definition.IsWithoutAlert;
+            var isMuted = task.Definition.IsWithoutAlert;
             if (late.Judge(task) is not { } run)
             {
                 // The retries of one-time tasks are never judged late, but they can be the oldest unsent runs.
-                hasQuiet = hasQuiet || (isQuiet && IsWaitingHere(task, dueByMs));
+                hasQuiet = hasQuiet || (isMuted && IsWaitingHere(task, dueByMs));
                 continue;
             }
 
-            hasQuiet |= isQuiet;
-            alerting += isQuiet ? 0 : 1;
+            hasQuiet |= isMuted;
+            alerting += isMuted ? 0 : 1;
             if (run.Traits.HasFlag(IncompleteTraits.HostIsFull))
             {
                 var host = EndpointUrl.OriginOf(EndpointUrl.Of(task.Definition.Utf8Url));
-                CollectionsMarshal.GetValueRefOrAddDefault(byFullHost, (host, isQuiet), out _)++;
+                CollectionsMarshal.GetValueRefOrAddDefault(byFullHost, (host, isMuted), out _)++;
             }
         }
 
-        var areAllQuiet = hasQuiet && alerting == 0;
-        var fullHosts = byFullHost.Where(one => one.Key.IsQuiet == areAllQuiet && 2 * one.Value > alerting);
-        return new(areAllQuiet, fullHosts.OrderByDescending(static one => one.Value).FirstOrDefault().Key.Host);
+        var areAllMuted = hasQuiet && alerting == 0;
+        var fullHosts = byFullHost.Where(one => one.Key.IsQuiet == areAllMuted && 2 * one.Value > alerting);
+        return new(areAllMuted, fullHosts.OrderByDescending(static one => one.Value).FirstOrDefault().Key.Host);
     }
 
     private bool IsWaitingHere(in TaskFrame task, long sinceMs) =>
@@ -78,6 +78,6 @@ internal sealed class UnsentRuns(ITaskReader tasks, NodeId node, SlotLimits slot
         && task.Phase == TaskPhase.Scheduled;
 }
 
-/// <param name="AreAllQuiet">Whether only tasks with "alert": false are late.</param>
+/// <param name="AreAllMuted">Whether only tasks with "alert": false are late.</param>
 /// <param name="FullHost">The host for whose slots most of the runs wait, or null.</param>
-internal sealed record LateRuns(bool AreAllQuiet, string? FullHost);
+internal sealed record LateRuns(bool AreAllMuted, string? FullHost);

@@ -52,7 +52,7 @@ internal static class FamilyFindings
     {
         if (family.IsUnlisted)
             return Unlist(found);
-        return family.Part == IncompletePart.Quiet
+        return family.Part == IncompletePart.Muted
             ? found with { Severity = Severity.Notice, WithoutAlert = true }
             : found;
     }

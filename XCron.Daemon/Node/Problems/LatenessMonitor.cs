@@ -67,7 +67,7 @@ internal sealed class LatenessMonitor(ITaskReader tasks, UnsentRuns unsent, Func
         var runs = waitMs > limitMs / 2 ? _lateRuns.Find(isLate ? lateAfter() : lateAfter() / 2) : null;
         _verdict = new(isLate ? Math.Max(overdueMs, atStartMs) : 0, IsUnknown: false)
         {
-            AreAllQuiet = runs is { AreAllQuiet: true } && atStartMs == 0,
+            AreAllMuted = runs is { AreAllMuted: true } && atStartMs == 0,
             FullHost = runs?.FullHost,
         };
     }
@@ -76,8 +76,8 @@ internal sealed class LatenessMonitor(ITaskReader tasks, UnsentRuns unsent, Func
 /// <param name="LateMs">How overdue the oldest run is, if the node is late. Otherwise 0.</param>
 internal sealed record Lateness(long LateMs, bool IsUnknown)
 {
-    /// <inheritdoc cref="LateRuns.AreAllQuiet"/>
-    public bool AreAllQuiet { get; init; }
+    /// <inheritdoc cref="LateRuns.AreAllMuted"/>
+    public bool AreAllMuted { get; init; }
 
     /// <inheritdoc cref="LateRuns.FullHost"/>
     public string? FullHost { get; init; }

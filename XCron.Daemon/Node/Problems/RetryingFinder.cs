@@ -32,7 +32,7 @@ internal static class RetryingFinder
         var problem = Join(IncompletePart.Problem);
         var active = Join(IncompletePart.Problem, IncompletePart.Notice);
         var all = Join(IncompletePart.Problem, IncompletePart.Notice, IncompletePart.Suspended);
-        var quiet = Join(IncompletePart.Quiet);
+        var muted = Join(IncompletePart.Muted);
 
         // The alert describes the runs that are a problem, and counts all that are retrying, as status does.
         if (problem.Count > 0)
@@ -59,8 +59,8 @@ internal static class RetryingFinder
             };
         }
 
-        if (ListingOf(quiet) != Listing.None)
-            yield return Of(quiet, scope) with { Severity = Severity.Notice, WithoutAlert = true };
+        if (ListingOf(muted) != Listing.None)
+            yield return Of(muted, scope) with { Severity = Severity.Notice, WithoutAlert = true };
 
         IncompleteFamily Join(params IncompletePart[] wanted) =>
             IncompleteFamily.Join(parts.Where(one => wanted.Contains(one.Part)));

@@ -35,12 +35,12 @@ internal sealed class RootBlockerFinder(ProblemScope scope)
         var byTask = rootBlockers.ToLookup(static rootBlocker => rootBlocker.Task.Id);
         foreach (var (index, same) in byTask.Index())
         {
-            var (task, found, isQuiet) = same.First();
+            var (task, found, isMuted) = same.First();
             var run = new IncompleteRun(found.Since?.UnixMs ?? 0, IsProblem: found.Severity == Severity.Problem)
             {
                 Rank = (0, index), CausedBy = found.CausedBy,
             };
-            families.Add(task.Id, task.Definition, run, isQuiet);
+            families.Add(task.Id, task.Definition, run, isMuted);
         }
 
         return from family in families.Take()
@@ -112,13 +112,13 @@ internal sealed class RootBlockerFinder(ProblemScope scope)
         // A blocker that is missing or belongs to another team has no name here.
         var blocker = first.Blocker is { } task && scope.Shows(task.Id) ? task : null;
         TaskRecord[] named = blocker is null ? waiting : [blocker, .. waiting];
-        var isQuiet = named.Length > 0 && Array.TrueForAll(named, static one => one.Definition.IsWithoutAlert);
-        return new(blocker ?? first.Task, found, isQuiet);
+        var isMuted = named.Length > 0 && Array.TrueForAll(named, static one => one.Definition.IsWithoutAlert);
+        return new(blocker ?? first.Task, found, isMuted);
     }
 
     /// <param name="Task">The task by whose family it is grouped.</param>
-    /// <param name="IsQuiet">Whether all tasks that it names have "alert": false.</param>
-    private sealed record RootBlocker(TaskRecord Task, Finding Found, bool IsQuiet);
+    /// <param name="IsMuted">Whether all tasks that it names have "alert": false.</param>
+    private sealed record RootBlocker(TaskRecord Task, Finding Found, bool IsMuted);
 
     private sealed record Waiter(TaskRecord Task, TaskRecord? Blocker, TaskTime Root, bool IsProblem);
 }
