@@ -129,7 +129,7 @@ internal sealed partial class GuessTests
     {
         string[] values = ["3", "true", "\"90s\"", "\"0 2 * * *\"", "\"2030-12-24T08:00Z\"", "\"http://b.test\""];
         var followed = 0;
-        foreach (var word in FieldGuesses.All.SelectMany(static guess => guess.Words.Split(' ')).Distinct())
+        foreach (var word in FieldSuggestions.All.SelectMany(static guess => guess.Words.Split(' ')).Distinct())
         {
             foreach (var value in values)
             {

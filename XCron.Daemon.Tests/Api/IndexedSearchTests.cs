@@ -110,7 +110,7 @@ internal sealed class IndexedSearchTests
     [Test]
     public void The_pages_of_due_runs_have_each_one_time_task_once_and_in_order()
     {
-        using var coming = new ComingRuns(_tasks, new ManualClock(0));
+        using var coming = new UpcomingRuns(_tasks, new ManualClock(0));
         for (var round = 0; round < 10; round++)
         {
             Change(_random.Next(300));

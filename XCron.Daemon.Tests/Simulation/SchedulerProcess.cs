@@ -50,7 +50,7 @@ internal sealed class SchedulerProcess : IDisposable
         _gainedAtStartMs = machine.Clock.GainedMs;
         Raft = new ProcessRaft(machine.Id);
         _dialer = new SimulatedDialer(machine.Id, world);
-        Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
+        Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), EnvironmentOf(random)));
         State.Observe(world.PastRuns.NewWitness());
         _dialer.Host = Raft.Members = MembersOf(Scheduler.Session);
         _transport = new DaemonTransport(
@@ -173,7 +173,7 @@ internal sealed class SchedulerProcess : IDisposable
         return new(values) { Self = machine.Address, Alerts = world.Alerts?.Options ?? new() };
     }
 
-    private Surroundings SurroundingsOf(Random random) => new()
+    private SchedulerEnvironment EnvironmentOf(Random random) => new()
     {
         Raft = Raft,
         Dialer = _dialer,

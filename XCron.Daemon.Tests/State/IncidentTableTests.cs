@@ -137,18 +137,18 @@ internal sealed class IncidentTableTests
         _fixture = new(ClusterVersion.V011);
         Tell(Ops, upTo: 0);
         Tell(Chat, upTo: 0); // It is down from now on.
-        for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
+        for (var id = 1; id <= IncidentQuota.MaxTasks + 5; id++)
             FailOneShot(id);
 
         var more = Alerts.Incidents[^1];
-        Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentRoom.MaxTasks + 1));
+        Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentQuota.MaxTasks + 1));
         Assert.That((more.Kind, more.Count, more.Closed), Is.EqualTo((IncidentKind.MoreFailing, 5, 0)));
 
         Tell(Ops, upTo: Alerts.News);
         FailOneShot(5000);
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentRoom.MaxTasks + 1));
+            Assert.That(Alerts.Incidents, Has.Count.EqualTo(IncidentQuota.MaxTasks + 1));
             Assert.That(Alerts.Incidents[^1].Subject, Is.EqualTo(5000));
             Assert.That(Alerts.Incidents.Select(incident => incident.Subject), Has.None.EqualTo(1));
         }
@@ -159,7 +159,7 @@ internal sealed class IncidentTableTests
     {
         _fixture = new(ClusterVersion.V011);
         Tell(Ops, upTo: 0);
-        for (var id = 1; id <= IncidentRoom.MaxTasks + 1; id++)
+        for (var id = 1; id <= IncidentQuota.MaxTasks + 1; id++)
         {
             _fixture.Create(id);
             RunOnce(id, AttemptOutcome.Failed, 1000);
@@ -185,12 +185,12 @@ internal sealed class IncidentTableTests
         Tell(Ops, upTo: 0);
         _fixture.Create(6000, name: "keeps failing");
         RunOnce(6000, AttemptOutcome.Failed, 1000);
-        for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
+        for (var id = 1; id <= IncidentQuota.MaxTasks + 5; id++)
             FailOneShot(id);
         var first = Alerts.News;
         Tell(Ops, upTo: first);
 
-        for (var id = 2001; id <= 2000 + IncidentRoom.MaxTasks + 2; id++)
+        for (var id = 2001; id <= 2000 + IncidentQuota.MaxTasks + 2; id++)
             FailOneShot(id);
         _fixture.Create(5000, name: "settlement");
         RunOnce(5000, AttemptOutcome.Failed, 1000);
@@ -245,7 +245,7 @@ internal sealed class IncidentTableTests
     public async Task A_snapshot_holds_all_of_it()
     {
         Tell(Ops, upTo: 0);
-        for (var id = 1; id <= IncidentRoom.MaxTasks + 2; id++)
+        for (var id = 1; id <= IncidentQuota.MaxTasks + 2; id++)
             FailOneShot(id);
         Report(IncidentKind.RunsLate, over: false);
         _fixture.Apply(TaskCommands.EncodeAlert(
@@ -285,9 +285,9 @@ internal sealed class IncidentTableTests
     public void An_order_replaces_a_finished_one_only_when_an_address_has_received_that()
     {
         Tell(Ops, upTo: 0);
-        for (var id = 1; id <= IncidentRoom.MaxTasks + 5; id++)
+        for (var id = 1; id <= IncidentQuota.MaxTasks + 5; id++)
             FailOneShot(id);
-        Assert.That(Alerts.Incidents[^1].Subject, Is.EqualTo(IncidentRoom.MaxTasks));
+        Assert.That(Alerts.Incidents[^1].Subject, Is.EqualTo(IncidentQuota.MaxTasks));
 
         Tell(Ops, upTo: Alerts.News);
         FailOneShot(5000);

@@ -92,12 +92,12 @@ internal static partial class Mistakes
 
         // In "get tasks -l env=prod", the options are those of another command.
         if (RefuseOptions(parsed) is { } refusal)
-            return CommandGuesses.AdviceFor(parsed) is { } meant ? $"another command does that; {meant}" : refusal;
+            return CommandSuggestions.AdviceFor(parsed) is { } meant ? $"another command does that; {meant}" : refusal;
 
         var extra = parsed.UnmatchedTokens.Select(UrlSecrets.Hide).FirstOrDefault();
         if (extra is null)
             return null;
-        var advice = CommandGuesses.AdviceFor(parsed);
+        var advice = CommandSuggestions.AdviceFor(parsed);
         if (advice is null && SwitchBefore(parsed, extra) is { } bare)
             return $"\"{extra}\" is one argument too many, and {bare} takes no value";
         if (command.Arguments.Count == 0)
@@ -116,7 +116,7 @@ internal static partial class Mistakes
     private static string RefuseCommand(ParseResult parsed, string word)
     {
         var message = $"\"{UrlSecrets.Hide(word)}\" is not a command";
-        if (CommandGuesses.AdviceFor(parsed) is { } advice)
+        if (CommandSuggestions.AdviceFor(parsed) is { } advice)
             return $"{message}; {advice}";
 
         var command = parsed.CommandResult.Command;
@@ -139,13 +139,13 @@ internal static partial class Mistakes
         var option = parts[0];
         var value = parts.ElementAtOrDefault(1)
             ?? parsed.Tokens.Select(token => token.Value).SkipWhile(word => word != written).ElementAtOrDefault(1);
-        if (OptionGuesses.AdviceFor(command, option, value) is { } advice)
+        if (OptionSuggestions.AdviceFor(command, option, value) is { } advice)
             return $"{message}; {advice}";
 
         // A word that has a meaning of its own is no typo.
         var isOfOtherCommand = parsed.RootCommandResult.Command.Subcommands
             .Any(other => other.Options.Any(each => each.Name == option));
-        return isOfOtherCommand || OptionGuesses.Knows(option)
+        return isOfOtherCommand || OptionSuggestions.Knows(option)
             ? message
             : Suggest(message, option, command.Options.Union(GlobalOptions.All).Select(each => each.Name));
     }

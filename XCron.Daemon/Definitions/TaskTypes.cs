@@ -90,7 +90,7 @@ internal static class TaskTypes
             return error;
         var form = TimeParser.Parse(Encoding.UTF8.GetBytes(format), nowMs: 0).Form;
         var isBareInterval = form == TimeForm.Delay && format is [>= '1' and <= '9', ..];
-        var meant = isBareInterval ? $"@every {format}" : FormatGuesses.Meant(format);
+        var meant = isBareInterval ? $"@every {format}" : FormatSuggestions.Meant(format);
         var isOneTime = meant is ['+', ..] || (meant is null && form is not (TimeForm.None or TimeForm.Unix));
         if (isOneTime)
             return error with { Text = GuessRefusals.OneTimeAsSchedule(Shown.Text(format)) };
@@ -99,7 +99,7 @@ internal static class TaskTypes
 
     private static ApiError RefuseNeither(string format) => new(
         ApiCode.BadExpression,
-        FormatGuesses.Meant(format) is { } meant
+        FormatSuggestions.Meant(format) is { } meant
             ? GuessRefusals.MeantFormat(Shown.Text(format), meant)
             : GuessRefusals.NeitherFormat(Shown.Text(format)));
 }

@@ -74,7 +74,7 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
             var found = await names.FindAsync(host.Host, stopping);
             return host.IsLoopback ? found : Array.FindAll(found, static one => !IPAddress.IsLoopback(one));
         }
-        catch (Exception unknown) when (unknown is SocketException or ShortageException)
+        catch (Exception unknown) when (unknown is SocketException or ResourceExhaustedException)
         {
             return [];
         }

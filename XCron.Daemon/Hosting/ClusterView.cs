@@ -27,7 +27,7 @@ internal sealed class ClusterView(
     PeerPoll poll,
     SharedSettings settings,
     XCronOptions options,
-    Surroundings around,
+    SchedulerEnvironment around,
     TimeProvider time)
     : IClusterView, IClusterHealth
 {

@@ -83,7 +83,7 @@ internal static class PartOptions
         MaxUncommittedBytes = MemoryShares.UncommittedLog,
     };
 
-    public static FiringOptions Firing(XCronOptions options, Surroundings around, TaskMemory memory) => new()
+    public static FiringOptions Firing(XCronOptions options, SchedulerEnvironment around, TaskMemory memory) => new()
     {
         MisfireThreshold = options.Get(Settings.MisfireThreshold),
         ClockPatience = SteadyTime.Patience,

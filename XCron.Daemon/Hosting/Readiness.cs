@@ -85,7 +85,7 @@ internal sealed class Readiness(
             return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
         if (!version.Settled.IsCompleted)
             return "this node has not compared its version with those of the other nodes yet";
-        return ReasonNotLive() ?? firing.WhyNotAllRun ?? ShortageException.OfNow()?.Message
+        return ReasonNotLive() ?? firing.WhyNotAllRun ?? ResourceExhaustedException.OfNow()?.Message
             ?? (ownsShards ? null : WhyWithoutShards(tasks.Ownership));
     }
 

@@ -27,14 +27,14 @@ namespace XCron.Daemon.Hosting;
 
 /// <summary>
 /// Connects the parts of a node, and starts and stops them in the right order. It has no file, socket or thread of its
-/// own: these come from its <see cref="Surroundings"/>. So the simulation runs this very class.
+/// own: these come from its <see cref="SchedulerEnvironment"/>. So the simulation runs this very class.
 /// </summary>
 internal sealed class Scheduler : IAsyncDisposable
 {
     private const int StopPollsPerInterval = 50;
 
     private readonly XCronOptions _options;
-    private readonly Surroundings _around;
+    private readonly SchedulerEnvironment _around;
     private readonly SteadyTime _steadyTime;
     private readonly ClusterTime _time;
     private readonly ILogger _logger;
@@ -72,7 +72,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly NodeBackups? _backups;
     private readonly OutageMonitor _outages;
 
-    public Scheduler(XCronOptions options, Surroundings around)
+    public Scheduler(XCronOptions options, SchedulerEnvironment around)
     {
         _steadyTime = new SteadyTime(around.Clock);
         _options = options;

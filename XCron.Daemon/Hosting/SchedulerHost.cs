@@ -44,7 +44,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             () => Scheduler!.State.Counters, () => Scheduler!.Readiness.ReasonNotReady() is null, clock, _logger);
         _firingMeters = new FiringMeters(_metrics);
         _metrics.ObserveCertificates(tls.SecondsLeft, tls.Lifetimes);
-        var around = new Surroundings
+        var around = new SchedulerEnvironment
         {
             Raft = _raft,
             Dialer = _raft,

@@ -16,7 +16,7 @@ internal interface IAdmissionMarker
 /// this reliably: a configuration is in force before it is committed and may be undone, and both a new node that
 /// catches up and a removed node see a configuration without themselves. A node that is not a member asks to join only
 /// if this file does not exist. Otherwise, it was removed and does not join again. On a node that first started alone,
-/// the file says that its cluster is the one to remain (<see cref="LoneNode"/>).
+/// the file says that its cluster is the one to remain (<see cref="StandaloneNode"/>).
 /// </summary>
 /// <remarks>
 /// If the machine crashes after the commit but before the file is written, the file is missing. If the node is removed

@@ -112,7 +112,7 @@ internal abstract record FormationDecision
     {
         var withData = Array.FindAll(lone, peer => peer.Reply.Standing == Standing.AloneWithData);
         if (withData.Length > 1)
-            return new Disagree($"{LoneDecision.HowToMerge(withData.Select(peer => peer.Address), terms)}.");
+            return new Disagree($"{StandaloneDecision.HowToMerge(withData.Select(peer => peer.Address), terms)}.");
 
         var candidates = withData.Length == 1 ? withData : lone;
         var open = lone.Where(peer => peer.Reply.Standing == Standing.Starting)

@@ -46,14 +46,15 @@ internal sealed class MembershipHost
         (_time, _random, _trace) = (time, random, trace);
         _foreign = new ForeignCalls(options, time, trace);
         (_proof, Claims) = (new SeatProof(identity.Address), new SeatClaims(time, trace));
-        identity.Lone = Lone = new LoneNode(identity.Rules, identity, mark, _foreign, dialer, options, time, trace);
+        identity.Lone = Lone =
+            new StandaloneNode(identity.Rules, identity, mark, _foreign, dialer, options, time, trace);
         identity.Fitness = Fitness = new(FindUnfitness, ServesWhile) { DirectoryName = options.Terms.Directory };
         _callers = new CallerSearch(identity, dialer, options, time, trace);
     }
 
     public PeerIdentity Identity { get; }
 
-    public LoneNode Lone { get; }
+    public StandaloneNode Lone { get; }
 
     public Fitness Fitness { get; }
 

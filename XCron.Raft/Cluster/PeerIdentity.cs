@@ -82,7 +82,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     }
 
     /// <summary>Set before the first answer.</summary>
-    public LoneNode? Lone { get; set; }
+    public StandaloneNode? Lone { get; set; }
 
     /// <summary>Set before the first answer.</summary>
     public Fitness? Fitness { get; set; }

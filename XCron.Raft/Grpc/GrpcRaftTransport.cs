@@ -30,10 +30,10 @@ public sealed class GrpcRaftTransport : IRaftTransport
     private readonly Lock _peersGate = new();
 
     // Changed under the gate, and read without it.
-    private readonly ConcurrentDictionary<(NodeId Peer, Lane Lane), PeerLane> _lanes = new();
+    private readonly ConcurrentDictionary<(NodeId Peer, Lane Lane), PeerStream> _lanes = new();
 
     // Guarded by the gate.
-    private readonly HashSet<PeerLane> _departing = [];
+    private readonly HashSet<PeerStream> _departing = [];
     private HashSet<NodeId> _peers = [];
 
     // The last node without an address that was logged. Used only by the node's loop.
@@ -199,13 +199,13 @@ public sealed class GrpcRaftTransport : IRaftTransport
         // The node has a new address, so close the connection to the old one.
         if (known is not null)
             _tasks.Run(() => known.DisposeAsync().AsTask());
-        _lanes[(peer.Id, lane)] = new PeerLane(peer, lane, host, _processes, Push, _options, _logger);
+        _lanes[(peer.Id, lane)] = new PeerStream(peer, lane, host, _processes, Push, _options, _logger);
 
         void Push(RaftPeer.RaftPeerClient client, FetchSnapshotRequest request) =>
             _tasks.Run(() => _transfers.PushAsync(host, client, request));
     }
 
-    private async Task EndLaterAsync((NodeId Peer, Lane Lane) key, PeerLane lane)
+    private async Task EndLaterAsync((NodeId Peer, Lane Lane) key, PeerStream lane)
     {
         await Task.Delay(Farewell, _options.TimeProvider, _stopping.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -19,7 +19,7 @@ internal sealed class SnapshotTransfers(
 
     /// <summary>On the follower. The lane is null if the leader is not in the follower's membership.</summary>
     public async Task FetchAsync(
-        PeerLane? lane, FetchSnapshotRequest request, ISnapshotSink sink, CancellationToken cancellationToken)
+        PeerStream? lane, FetchSnapshotRequest request, ISnapshotSink sink, CancellationToken cancellationToken)
     {
         // There is no timeout for the whole transfer, only for pauses. A large snapshot can take as long as it needs.
         using var idle = new CancellationTokenSource(options.SnapshotIdleTimeout, options.TimeProvider);

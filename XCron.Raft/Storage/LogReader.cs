@@ -20,18 +20,18 @@ internal sealed class LogReader(LogSegments segments)
         while (budget > 0 || entries.Count == 0)
         {
             // If the log was truncated between two reads, the parts do not belong together. Return only the first part.
-            if (segments.Pin(from, cuts) is not { } piece)
+            if (segments.Pin(from, cuts) is not { } chunk)
                 break;
 
             try
             {
-                cuts = piece.Cuts;
-                if (!ReadPiece(piece, from, entries, ref budget))
+                cuts = chunk.Cuts;
+                if (!ReadPiece(chunk, from, entries, ref budget))
                     break;
             }
             finally
             {
-                segments.Unpin(piece.Segment);
+                segments.Unpin(chunk.Segment);
             }
 
             from = entries[^1].Index.Next;
@@ -41,17 +41,17 @@ internal sealed class LogReader(LogSegments segments)
     }
 
     /// <summary>False if the limit is reached.</summary>
-    private static bool ReadPiece(LogPiece piece, LogIndex from, List<LogEntry> entries, ref long budget)
+    private static bool ReadPiece(LogChunk chunk, LogIndex from, List<LogEntry> entries, ref long budget)
     {
-        var segment = piece.Segment;
-        var reader = new FrameReader(segment.File, piece.End, segment.Seed, WindowBytes);
+        var segment = chunk.Segment;
+        var reader = new FrameReader(segment.File, chunk.End, segment.Seed, WindowBytes);
         var found = new List<(LogEntry Entry, int Offset, int Bytes)>();
-        for (var offset = piece.Offset; offset < piece.End && from <= piece.Last;)
+        for (var offset = chunk.Offset; offset < chunk.End && from <= chunk.Last;)
         {
             if (!reader.TryRead(offset, out var header, out _, out var body))
                 throw new LogDamagedException(segment.Name, offset, "a batch that was durable fails its check.");
 
-            Collect(body, from, piece.Last, found);
+            Collect(body, from, chunk.Last, found);
             foreach (var (entry, payloadOffset, payloadBytes) in found)
             {
                 if (payloadBytes + EntryBytes > budget && entries.Count > 0)
@@ -65,7 +65,7 @@ internal sealed class LogReader(LogSegments segments)
             offset += header.FrameBytes;
         }
 
-        Invariant.Require(entries.Count > 0 && from > piece.Last, "a piece of the log has the entries it says");
+        Invariant.Require(entries.Count > 0 && from > chunk.Last, "a piece of the log has the entries it says");
         return true;
     }
 

@@ -84,7 +84,7 @@ internal sealed class LogSegments : IDisposable
     /// Finds the position of an entry and keeps its segment. Null if the entry does not exist, or if the log was
     /// truncated since the earlier read that returned <paramref name="cuts"/>.
     /// </summary>
-    public LogPiece? Pin(LogIndex index, long? cuts)
+    public LogChunk? Pin(LogIndex index, long? cuts)
     {
         lock (_gate)
         {
@@ -154,4 +154,4 @@ internal sealed class LogSegments : IDisposable
 /// <param name="End">Where the last one ends.</param>
 /// <param name="Last">The last entry to read from this range. Later ones are void or belong to the next range.</param>
 /// <param name="Cuts">The number of truncations of the log so far.</param>
-internal readonly record struct LogPiece(LogSegment Segment, long Offset, long End, LogIndex Last, long Cuts);
+internal readonly record struct LogChunk(LogSegment Segment, long Offset, long End, LogIndex Last, long Cuts);

@@ -20,9 +20,9 @@ internal sealed class InlineHistory(string folder) : IHistoryStore
 
     public HistoryFile? Open(string name) => _files.Open(name);
 
-    public HistoryFile Create(Guid cluster, HistoryPiece piece) => _files.Create(cluster, piece);
+    public HistoryFile Create(Guid cluster, HistoryChunk chunk) => _files.Create(cluster, chunk);
 
-    public HistoryFile Add(HistoryFile file, HistoryPiece piece) => _files.Add(file, piece);
+    public HistoryFile Add(HistoryFile file, HistoryChunk chunk) => _files.Add(file, chunk);
 
     public void Sync(HistoryFile file) => _files.Sync(file);
 

@@ -32,7 +32,7 @@ internal sealed class OneThreadNode : SynchronizationContext, IDisposable
     {
         SetSynchronizationContext(this);
         var (options, log) = (new XCronOptions { Self = "127.0.0.1:8899" }, new InstantLog());
-        _scheduler = new Scheduler(options, new Surroundings
+        _scheduler = new Scheduler(options, new SchedulerEnvironment
         {
             Raft = log,
             Dialer = log,

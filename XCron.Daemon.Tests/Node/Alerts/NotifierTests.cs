@@ -400,7 +400,7 @@ internal sealed class NotifierTests
         await BeginAsync();
         var node = Node(First, "https://team.test/#prefix=pay/");
         await RunOnceAsync(node, 1);
-        for (var task = 1; task <= IncidentRoom.MaxTasks + 1; task++)
+        for (var task = 1; task <= IncidentQuota.MaxTasks + 1; task++)
             End(task, ok: false);
         await RunOnceAsync(node, 15);
 

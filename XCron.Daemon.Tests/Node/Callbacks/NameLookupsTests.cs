@@ -85,7 +85,7 @@ internal sealed class NameLookupsTests
 
         _clock.Advance(2000);
 
-        Assert.That(async () => await waiting, Throws.InstanceOf<ShortageException>());
+        Assert.That(async () => await waiting, Throws.InstanceOf<ResourceExhaustedException>());
         _isAnswered.Set();
         await Task.WhenAll(silent);
     }

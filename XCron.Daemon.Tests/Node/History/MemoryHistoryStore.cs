@@ -42,14 +42,14 @@ internal sealed class MemoryHistoryStore : IHistoryStore
 
     public HistoryFile Open(string name) => Find(name).File;
 
-    public HistoryFile Create(Guid cluster, HistoryPiece piece) =>
-        Put(new Content(new HistoryFile($"{++_created}", cluster, piece.Span), []), piece);
+    public HistoryFile Create(Guid cluster, HistoryChunk chunk) =>
+        Put(new Content(new HistoryFile($"{++_created}", cluster, chunk.Span), []), chunk);
 
-    public HistoryFile Add(HistoryFile file, HistoryPiece piece)
+    public HistoryFile Add(HistoryFile file, HistoryChunk chunk)
     {
-        Assert.That(file is { IsSealed: false } && (file.Span.Until == piece.Span.After
-            || file.Span.After == piece.Span.Until));
-        return Put(Find(file.Name), piece);
+        Assert.That(file is { IsSealed: false } && (file.Span.Until == chunk.Span.After
+            || file.Span.After == chunk.Span.Until));
+        return Put(Find(file.Name), chunk);
     }
 
     public void Sync(HistoryFile file)
@@ -88,13 +88,13 @@ internal sealed class MemoryHistoryStore : IHistoryStore
             throw new IOException("the disk is full");
     }
 
-    private HistoryFile Put(Content before, HistoryPiece piece)
+    private HistoryFile Put(Content before, HistoryChunk chunk)
     {
         RequireSpace();
-        var (file, added) = (before.File, HistoryRows.Parser.ParseFrom(piece.Rows.Span).Rows);
-        var rows = before.Rows.InsertRange(piece.Span.Until < file.Span.Until ? 0 : before.Rows.Count, added);
-        var bytes = file.Bytes + piece.Rows.Length;
-        file = file with { Span = file.Span.Join(piece.Span), Rows = rows.Count, Bytes = bytes };
+        var (file, added) = (before.File, HistoryRows.Parser.ParseFrom(chunk.Rows.Span).Rows);
+        var rows = before.Rows.InsertRange(chunk.Span.Until < file.Span.Until ? 0 : before.Rows.Count, added);
+        var bytes = file.Bytes + chunk.Rows.Length;
+        file = file with { Span = file.Span.Join(chunk.Span), Rows = rows.Count, Bytes = bytes };
         _files[file.Name] = new Content(file, rows);
         return file;
     }

@@ -82,7 +82,7 @@ internal sealed class SqliteNameOrderTests : IDisposable
 
         using var store = new SqliteStore(_folder.FullName);
         var span = new HistorySpan(default, new Position(1, entry, 1), 0, 0, 0);
-        return store.Seal(store.Create(HistoryNode.Cluster, new HistoryPiece(span, bytes.ToArray())));
+        return store.Seal(store.Create(HistoryNode.Cluster, new HistoryChunk(span, bytes.ToArray())));
     }
 
     private (long[] Tasks, long Steps) Search(HistoryFile file, HistoryQuery query)

@@ -225,7 +225,7 @@ internal sealed class ApiEndpoints
     private static Task RefuseMethodAsync(HttpContext context, Guid requestId, ApiCall call)
     {
         context.Response.Headers.Allow = call.Method;
-        var inputs = PathGuesses.InputsOf(call);
+        var inputs = PathSuggestions.InputsOf(call);
         var error = new ApiError(
             ApiCode.NoSuchPath,
             RequestRefusals.WrongMethod(context.Request.Method, call.Method, inputs),
@@ -276,7 +276,7 @@ internal sealed class ApiEndpoints
         return refusal is not null && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null;
     }
 
-    private ApiError UnknownPath(HttpRequest request) => PathGuesses.Refuse(request, _parts.Settings.MonitorPort);
+    private ApiError UnknownPath(HttpRequest request) => PathSuggestions.Refuse(request, _parts.Settings.MonitorPort);
 
     /// <summary>The refusal is set if the key has a prefix and the call is about the whole cluster.</summary>
     private sealed record Route(ApiCall Call, IApiEndpoint Endpoint, ApiError? Refusal);

@@ -32,7 +32,7 @@ internal sealed record CallScope(
 
     public TaskValidator Validator { get; } = new(Parts.State, Parts.Settings);
 
-    public ComingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);
+    public UpcomingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);
 
     public LongCalls LongCalls { get; } = new();
 

@@ -158,7 +158,7 @@ internal static partial class TaskLookup
         if (history.Length > 0)
             return new NotFoundException($"{message} any more. See xcron history {text}") { Rows = history };
 
-        if (CommandGuesses.AdviceForName(text) is { } advice)
+        if (CommandSuggestions.AdviceForName(text) is { } advice)
             return new CommandException(ExitCode.Failed, $"{message}. {advice}");
 
         // Suggest the only match of a search, unless it lacks a number of the text: order/17 does not mean order/170.

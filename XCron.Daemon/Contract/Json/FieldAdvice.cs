@@ -17,20 +17,20 @@ internal sealed class FieldAdvice(FieldTable root, FieldTable table, bool isQuer
     /// <summary>Returns null if nothing matches.</summary>
     public Wording? Of(string name, GuessedValue value)
     {
-        var word = FieldGuesses.Plain(name);
+        var word = FieldSuggestions.Plain(name);
         if (OfWord(word, value) is { } advice)
             return advice;
-        if (FieldGuesses.WithoutUnit(word) is var (stem, unit)
+        if (FieldSuggestions.WithoutUnit(word) is var (stem, unit)
             && OfDuration(stem, value with { Unit = unit }) is { } timed)
             return timed;
-        return table.AllowedNames.Select(FieldGuesses.Plain).Concat(FieldGuesses.Words)
+        return table.AllowedNames.Select(FieldSuggestions.Plain).Concat(FieldSuggestions.Words)
             .Where(known => IsSlip(word, known))
             .Select(known => OfWord(known, value))
             .FirstOrDefault(static found => found is not null);
     }
 
     /// <summary>The object that a name stands for, such as callback for http_request, or null.</summary>
-    public Field? ObjectOf(string name) => GuessesOf(FieldGuesses.Plain(name))
+    public Field? ObjectOf(string name) => GuessesOf(FieldSuggestions.Plain(name))
         .Where(static guess => guess.Advice is null)
         .Select(guess => Find(guess.Target))
         .FirstOrDefault(static field => field is { Type: FieldType.Object, Fields: not null });
@@ -59,7 +59,7 @@ internal sealed class FieldAdvice(FieldTable root, FieldTable table, bool isQuer
         fields?.Fields.FirstOrDefault(field => field.Name == name && !field.IsRefused);
 
     private Wording? OfWord(string word, GuessedValue value) =>
-        table.AllowedNames.FirstOrDefault(known => FieldGuesses.Plain(known) == word) is { } name
+        table.AllowedNames.FirstOrDefault(known => FieldSuggestions.Plain(known) == word) is { } name
             ? GuessRefusals.DidYouMean(name)
             : OfBest([.. GuessesOf(word)], value);
 
@@ -72,14 +72,14 @@ internal sealed class FieldAdvice(FieldTable root, FieldTable table, bool isQuer
         return OfBest([.. guesses], value);
     }
 
-    private bool IsInThisObject(FieldGuess guess) =>
+    private bool IsInThisObject(FieldSuggestion guess) =>
         guess.Target[..(guess.Target.IndexOf('.') + 1)] == (root == table ? "" : table.Prefix);
 
     /// <summary>
     /// A word can have several meanings, and its value then decides: a concurrency of "forbid" is overlap, but one of 5
     /// belongs to a queue.
     /// </summary>
-    private Wording? OfBest(FieldGuess[] guesses, GuessedValue value)
+    private Wording? OfBest(FieldSuggestion[] guesses, GuessedValue value)
     {
         var best = Array.Find(guesses, guess => guess.Convert(value, Find(guess.Target)!) is not null)
             ?? Array.Find(guesses, static guess => guess.Advice is not null)
@@ -88,13 +88,14 @@ internal sealed class FieldAdvice(FieldTable root, FieldTable table, bool isQuer
     }
 
     /// <summary>The rows for this object or else for any, and then the fields of that name at every level.</summary>
-    private IEnumerable<FieldGuess> GuessesOf(string word)
+    private IEnumerable<FieldSuggestion> GuessesOf(string word)
     {
-        var own = FieldGuesses.Of(table.Prefix + word);
-        var rows = (own.Any() ? own : FieldGuesses.Of(word)).Where(guess => Find(guess.Target) is not null).ToArray();
+        var own = FieldSuggestions.Of(table.Prefix + word);
+        var rows =
+            (own.Any() ? own : FieldSuggestions.Of(word)).Where(guess => Find(guess.Target) is not null).ToArray();
         var conflicts = PathsOfRoot()
-            .Where(path => FieldGuesses.Plain(path[(path.IndexOf('.') + 1)..]) == word)
-            .Select(path => new FieldGuess(word, path, GuessedValue.Same))
+            .Where(path => FieldSuggestions.Plain(path[(path.IndexOf('.') + 1)..]) == word)
+            .Select(path => new FieldSuggestion(word, path, GuessedValue.Same))
             .ToArray();
 
         // A field of the top level that is written inside an object is just misplaced.
@@ -115,7 +116,7 @@ internal sealed class FieldAdvice(FieldTable root, FieldTable table, bool isQuer
         _ => FindIn(root, path),
     };
 
-    private Wording? Write(FieldGuess guess, GuessedValue value)
+    private Wording? Write(FieldSuggestion guess, GuessedValue value)
     {
         if (Find(guess.Target) is not { } target)
             return null;

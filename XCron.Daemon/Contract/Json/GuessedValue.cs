@@ -89,7 +89,7 @@ internal sealed record GuessedValue(string? Text, string Unit = "")
         if (value.Text is not { } text)
             return null;
         var isExpression = text.StartsWith('@') || text.Count(static letter => letter == ' ') >= 4;
-        return Quote(FormatGuesses.Meant(text)) ?? (isExpression ? Quote(text) : AsTime(value, target));
+        return Quote(FormatSuggestions.Meant(text)) ?? (isExpression ? Quote(text) : AsTime(value, target));
     }
 
     public static string? AsTime(GuessedValue value, Field target)
@@ -113,7 +113,7 @@ internal sealed record GuessedValue(string? Text, string Unit = "")
     /// <summary>Translates the words that other schedulers have for the choices of overlap and misfire.</summary>
     public static string? AsChoice(GuessedValue value, Field target)
     {
-        var word = FieldGuesses.Plain(value.Text ?? "");
+        var word = FieldSuggestions.Plain(value.Text ?? "");
         var choice = word switch
         {
             "forbid" or "discardlater" or "donothing" or "ignorable" => "skip",

@@ -103,7 +103,7 @@ internal sealed class WrongFields
     {
         var adviser = new FieldAdvice(_root, table);
         var meantObject = content.IsEmpty ? null : adviser.ObjectOf(name);
-        var isWrapper = !content.IsEmpty && table == _root && FieldGuesses.IsWrapper(FieldGuesses.Plain(name));
+        var isWrapper = !content.IsEmpty && table == _root && FieldSuggestions.IsWrapper(FieldSuggestions.Plain(name));
         _found.Add(Wording.Deferred(() =>
         {
             var advice = isWrapper ? GuessRefusals.Unwrap

@@ -10,7 +10,7 @@ internal sealed record CommandLine
     private static readonly Dictionary<string, string> Probes =
         new() { ["--check-live"] = "livez", ["--check-ready"] = "readyz" };
 
-    public CommandLineAsk Ask { get; private init; }
+    public CommandLineRequest Ask { get; private init; }
 
     /// <summary>The file given with --conf, or null.</summary>
     public string? ConfPath { get; private init; }
@@ -28,11 +28,11 @@ internal sealed record CommandLine
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
         if (arguments is ["help", "settings"])
-            return new CommandLine { Ask = CommandLineAsk.SettingsHelp };
+            return new CommandLine { Ask = CommandLineRequest.SettingsHelp };
         if (arguments is ["help", CliProgram.TestServer])
-            return new CommandLine { Ask = CommandLineAsk.Help };
-        if (arguments is ["help", RecoverAsk.Command])
-            return new CommandLine { Ask = CommandLineAsk.RecoverHelp };
+            return new CommandLine { Ask = CommandLineRequest.Help };
+        if (arguments is ["help", RecoverRequest.Command])
+            return new CommandLine { Ask = CommandLineRequest.RecoverHelp };
 
         string? confPath = null;
         var settings = new List<Setting>();
@@ -85,12 +85,12 @@ internal sealed record CommandLine
         };
     }
 
-    private static CommandLineAsk? AskOf(string argument) => argument switch
+    private static CommandLineRequest? AskOf(string argument) => argument switch
     {
-        "--help" or "-h" => CommandLineAsk.Help,
-        "--version" => CommandLineAsk.Version,
-        "--default-conf" => CommandLineAsk.DefaultFile,
-        "--hash-key" => CommandLineAsk.HashKey,
+        "--help" or "-h" => CommandLineRequest.Help,
+        "--version" => CommandLineRequest.Version,
+        "--default-conf" => CommandLineRequest.DefaultFile,
+        "--hash-key" => CommandLineRequest.HashKey,
         _ => null,
     };
 
@@ -118,7 +118,7 @@ internal sealed record CommandLine
 }
 
 /// <summary>What the command line asks the program to do.</summary>
-internal enum CommandLineAsk
+internal enum CommandLineRequest
 {
     Run = 0,
     Help = 1,
@@ -132,7 +132,7 @@ internal enum CommandLineAsk
 /// <summary>What "xcron_server recover" should do with a data directory.</summary>
 /// <param name="CutsDamage">Whether forcing a new cluster may drop the data after damage.</param>
 /// <param name="IsConfirmed">Whether to do it; otherwise the command only shows what it would do.</param>
-internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool IsConfirmed)
+internal sealed record RecoverRequest(RecoverAction Action, bool CutsDamage, bool IsConfirmed)
 {
     public const string Command = "recover";
 
@@ -159,7 +159,7 @@ internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool Is
     /// <param name="arguments">All arguments. The command must be the first.</param>
     /// <param name="rest">The other arguments, which are settings as for a start.</param>
     /// <param name="error">Which switches cannot be used together, or null.</param>
-    public static RecoverAsk? Parse(
+    public static RecoverRequest? Parse(
         IReadOnlyList<string> arguments, out IReadOnlyList<string> rest, out string? error)
     {
         rest = arguments;
@@ -188,7 +188,7 @@ internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool Is
             Wait => RecoverAction.Wait,
             _ => RecoverAction.Show,
         };
-        return new RecoverAsk(action, cuts, isConfirmed);
+        return new RecoverRequest(action, cuts, isConfirmed);
     }
 }
 

@@ -38,18 +38,18 @@ internal static class ConfigurationLoader
 
     private static ConfigurationOutcome Load(ProcessEnvironment environment, ConfigurationFile? changed)
     {
-        var recover = RecoverAsk.Parse(environment.Arguments, out var arguments, out var contradiction);
+        var recover = RecoverRequest.Parse(environment.Arguments, out var arguments, out var contradiction);
         var commandLine = CommandLine.Parse(arguments);
-        if (commandLine.Ask == CommandLineAsk.HashKey)
+        if (commandLine.Ask == CommandLineRequest.HashKey)
         {
             return environment.HasOpenSsl
                 ? KeyHasher.Hash(environment.ReadInputLine())
                 : new ConfigurationOutcome.Refused([$"--hash-key: needs {OpenSsl.Missing}."]);
         }
 
-        if (commandLine.Ask == CommandLineAsk.Help && recover is not null)
-            return new ConfigurationOutcome.Print(TextOf(CommandLineAsk.RecoverHelp, environment.ProgramName));
-        if (commandLine.Ask != CommandLineAsk.Run)
+        if (commandLine.Ask == CommandLineRequest.Help && recover is not null)
+            return new ConfigurationOutcome.Print(TextOf(CommandLineRequest.RecoverHelp, environment.ProgramName));
+        if (commandLine.Ask != CommandLineRequest.Run)
             return new ConfigurationOutcome.Print(TextOf(commandLine.Ask, environment.ProgramName));
 
         var errors = new List<string>(commandLine.Errors);
@@ -106,12 +106,12 @@ internal static class ConfigurationLoader
             $"The configuration is valid ({file.Name ?? "no file"}).\n" + SettingWarnings.TextOf(options, environment));
     }
 
-    private static string TextOf(CommandLineAsk ask, string program) => ask switch
+    private static string TextOf(CommandLineRequest ask, string program) => ask switch
     {
-        CommandLineAsk.Help => ConfigurationText.Help(program),
-        CommandLineAsk.SettingsHelp => ConfigurationText.SettingsHelp(program),
-        CommandLineAsk.RecoverHelp => ConfigurationText.RecoverHelp(program),
-        CommandLineAsk.DefaultFile => ConfigurationText.DefaultFile(),
+        CommandLineRequest.Help => ConfigurationText.Help(program),
+        CommandLineRequest.SettingsHelp => ConfigurationText.SettingsHelp(program),
+        CommandLineRequest.RecoverHelp => ConfigurationText.RecoverHelp(program),
+        CommandLineRequest.DefaultFile => ConfigurationText.DefaultFile(),
         _ => $"xcron {DaemonVersion.Full}\n",
     };
 
@@ -236,7 +236,7 @@ internal abstract record ConfigurationOutcome
     }
 
     /// <summary>Show or recover the data of a node that is not running. Nothing is started.</summary>
-    internal sealed record Recover(XCronOptions Options, RecoverAsk Ask) : ConfigurationOutcome;
+    internal sealed record Recover(XCronOptions Options, RecoverRequest Ask) : ConfigurationOutcome;
 
     /// <summary>Ask the running node at this path of its monitor_port. Nothing is started.</summary>
     internal sealed record Probe(IPAddress Bind, int Port, string Path) : ConfigurationOutcome;

@@ -29,7 +29,7 @@ internal sealed record FamilyNotification(
         foreach (var same in sameKinds)
         {
             var isPeriodic = same.Key.Type == TaskType.Periodic;
-            var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentRoom.MaxTasks);
+            var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentQuota.MaxTasks);
             foreach (var (incident, task) in same)
                 families.Find(task.Definition)?.Incidents.Add(incident);
             foreach (var (family, members) in families.Take())
@@ -77,7 +77,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     /// A message with so many incidents is not delayed. Until they are sent, incidents keep their places in the limited
     /// table, and another task that fails must still find a place.
     /// </summary>
-    private const int MaxWaiting = IncidentRoom.MaxTasks / 2;
+    private const int MaxWaiting = IncidentQuota.MaxTasks / 2;
 
     // For each notification: when it was last sent, how long it now pauses, and how many incidents were sent in all.
     private readonly Dictionary<FamilyNotification, (long SentAt, TimeSpan Pause, long Count)> _sent = [];

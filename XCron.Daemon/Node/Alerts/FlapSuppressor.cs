@@ -31,10 +31,10 @@ internal sealed class FlapSuppressor(ITaskReader tasks, NamePrefix? team, AlertO
     /// <summary>
     /// Beyond this, the detectors of tasks without suppression are dropped, and rebuilt when needed.
     /// </summary>
-    private const int MaxDetectors = 4 * IncidentRoom.MaxTasks;
+    private const int MaxDetectors = 4 * IncidentQuota.MaxTasks;
 
     /// <summary>Suppressed incidents stay in the limited table, and must leave room for other tasks.</summary>
-    private const int MaxSuppressed = IncidentRoom.MaxTasks / 2;
+    private const int MaxSuppressed = IncidentQuota.MaxTasks / 2;
 
     private const long MaxSuppressionMs = 86_400_000;
 

@@ -67,14 +67,14 @@ internal sealed class CallbackConnector(
         this);
 
     /// <summary>Opens the connection for a request. For https, it also completes the TLS handshake.</summary>
-    /// <exception cref="ShortageException">This machine has no free port or file descriptor.</exception>
+    /// <exception cref="ResourceExhaustedException">This machine has no free port or file descriptor.</exception>
     private async ValueTask<Stream> ConnectAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var target = request.RequestUri!;
         var endPoint = new DnsEndPoint(target.IdnHost, target.Port);
         var isEncrypted = target.Scheme == Uri.UriSchemeHttps;
         if (isEncrypted && !OpenSsl.IsThere)
-            throw new ShortageException($"https needs {OpenSsl.Missing}");
+            throw new ResourceExhaustedException($"https needs {OpenSsl.Missing}");
         var own = request.Options.TryGetValue(ServiceAccount.Option, out var account)
             ? account.Tls.Value
             : tls;
@@ -95,7 +95,7 @@ internal sealed class CallbackConnector(
                 _addresses.Add(stream, ((CountedStream)connection).Address);
             return stream;
         }
-        catch (Exception failure) when (ShortageException.Behind(failure) is { } shortage)
+        catch (Exception failure) when (ResourceExhaustedException.Behind(failure) is { } shortage)
         {
             throw shortage;
         }
@@ -181,7 +181,8 @@ internal sealed class CallbackConnector(
         {
             if (connection is not null)
                 await connection.DisposeAsync();
-            if (failure.GetBaseException() is SocketException socket && ShortageException.Behind(failure) is null)
+            if (failure.GetBaseException() is SocketException socket
+                && ResourceExhaustedException.Behind(failure) is null)
                 throw new CallbackRefusedException(RunErrors.Proxy.With(FailureText.OfSocket(socket)));
             throw;
         }
@@ -247,7 +248,7 @@ internal sealed class CallbackConnector(
         catch (SocketException none)
             when (none.SocketErrorCode == SocketError.AddressNotAvailable && IsWithinReach(address))
         {
-            throw new ShortageException(RunErrors.NoPort.English, none);
+            throw new ResourceExhaustedException(RunErrors.NoPort.English, none);
         }
         catch (Exception failure)
         {

@@ -93,7 +93,7 @@ internal sealed class CallbackSender(
         }
         catch (Exception failure)
         {
-            var hasTried = !stopping.IsCancellationRequested && CauseOf<ShortageException>(failure) is null;
+            var hasTried = !stopping.IsCancellationRequested && CauseOf<ResourceExhaustedException>(failure) is null;
             return hasTried ? FailureText.Of(failure, limit) : null;
         }
     }
@@ -168,7 +168,7 @@ internal sealed class CallbackSender(
         {
             return new CallbackAnswer { IsOk = false, IsWithheld = true };
         }
-        catch (Exception exception) when (CauseOf<ShortageException>(exception) is { } shortage)
+        catch (Exception exception) when (CauseOf<ResourceExhaustedException>(exception) is { } shortage)
         {
             if (_warnings.MaySay("shortage"))
                 logger.CallbacksLackSomething(shortage.Message);

@@ -60,7 +60,7 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
         catch (Exception failure) when (failure is IOException or SocketException or OperationCanceledException
             or TimeoutException or CommandException or ProtocolException or SslHandshakeException or SaslException
             or AuthenticationException or NotSupportedException or FormatException
-            or ServiceNotAuthenticatedException or ShortageException)
+            or ServiceNotAuthenticatedException or ResourceExhaustedException)
         {
             return new CallbackAnswer
             {

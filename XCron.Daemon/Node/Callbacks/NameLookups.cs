@@ -54,7 +54,7 @@ internal sealed class NameLookups
     }
 
     /// <exception cref="SocketException">The name has no address, or no DNS server responded.</exception>
-    /// <exception cref="ShortageException">No thread was free or could be started.</exception>
+    /// <exception cref="ResourceExhaustedException">No thread was free or could be started.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled. The lookup continues.</exception>
     public async Task<IPAddress[]> FindAsync(string name, CancellationToken cancellationToken)
     {
@@ -116,7 +116,7 @@ internal sealed class NameLookups
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && places == _places)
         {
-            throw new ShortageException(RunErrors.TooManyLookups.With(MaxAtOnce));
+            throw new ResourceExhaustedException(RunErrors.TooManyLookups.With(MaxAtOnce));
         }
     }
 
@@ -163,7 +163,7 @@ internal sealed class NameLookups
         catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
         {
             End(name, places);
-            answer.SetException(new ShortageException(RunErrors.NoLookupThread.English, none));
+            answer.SetException(new ResourceExhaustedException(RunErrors.NoLookupThread.English, none));
         }
 
         return answer.Task;

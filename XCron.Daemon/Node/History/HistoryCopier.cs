@@ -38,9 +38,9 @@ internal sealed class HistoryCopier(
         HashSet<NodeId> silent = [];
         while (writer.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
         {
-            if (await FindAsync(gap, silent, stopping) is { } piece)
+            if (await FindAsync(gap, silent, stopping) is { } chunk)
             {
-                if (!await writer.FillAsync(piece, stopping))
+                if (!await writer.FillAsync(chunk, stopping))
                     return;
                 continue;
             }
@@ -100,9 +100,9 @@ internal sealed class HistoryCopier(
         {
             if (!query.Matches(row))
                 return true;
-            if (bytes >= HistoryRecorder.PieceBytes)
+            if (bytes >= HistoryRecorder.ChunkBytes)
             {
-                // The piece is full, so its span begins after this row. The other node then asks for the rest.
+                // The chunk is full, so its span begins after this row. The other node then asks for the rest.
                 span = span.Within(gap with { After = Position.Of(row) })!.Value;
                 return false;
             }
@@ -113,9 +113,9 @@ internal sealed class HistoryCopier(
         }
     }
 
-    /// <summary>Returns the first piece of the gap that a node has and that is not too old to keep, or null.</summary>
+    /// <summary>Returns the first chunk of the gap that a node has and that is not too old to keep, or null.</summary>
     /// <param name="silent">Gets the nodes that cannot answer now. They are not asked again in this iteration.</param>
-    private async Task<HistoryPiece?> FindAsync(Gap gap, HashSet<NodeId> silent, CancellationToken stopping)
+    private async Task<HistoryChunk?> FindAsync(Gap gap, HashSet<NodeId> silent, CancellationToken stopping)
     {
         var request = new CopyRequest
         {
@@ -132,7 +132,7 @@ internal sealed class HistoryCopier(
             if (reply.AskAgain)
                 silent.Add(member.Id);
             else if (span.After < span.Until && span.Within(gap) is not null && span.UntilMs > writer.KeptSinceMs)
-                return new HistoryPiece(span with { ImportedMs = reply.ImportedMs }, reply.Rows.Memory);
+                return new HistoryChunk(span with { ImportedMs = reply.ImportedMs }, reply.Rows.Memory);
         }
 
         return null;

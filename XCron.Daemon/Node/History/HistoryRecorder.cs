@@ -12,13 +12,13 @@ namespace XCron.Daemon.Node.History;
 
 /// <summary>
 /// Makes the rows of the history while the log is applied, such as one for each run that ends. They collect in a
-/// buffer, which then becomes a <see cref="HistoryPiece"/> and waits until it is written to the files. The applier
-/// never waits for that: if too many pieces wait, the oldest are dropped, which leaves a gap. Thread-safe.
+/// buffer, which then becomes a <see cref="HistoryChunk"/> and waits until it is written to the files. The applier
+/// never waits for that: if too many chunks wait, the oldest are dropped, which leaves a gap. Thread-safe.
 /// </summary>
 internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IStateObserver
 {
-    /// <summary>Small enough that the garbage collector does not treat a piece as a large object.</summary>
-    public const int PieceBytes = 56 * 1024;
+    /// <summary>Small enough that the garbage collector does not treat a chunk as a large object.</summary>
+    public const int ChunkBytes = 56 * 1024;
 
     public const int MaxWaitingBytes = 12 * 1024 * 1024;
 
@@ -30,12 +30,12 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
 
     public const int MaxPeriodicAttempts = 100;
 
-    private const int MaxWaitingPieces = 1024;
+    private const int MaxWaitingChunks = 1024;
     private const int MaxAskedRuns = 2000;
 
     private readonly Lock _gate = new();
     private readonly RowBuffer _rows = new();
-    private readonly Queue<HistoryPiece> _waiting = new();
+    private readonly Queue<HistoryChunk> _waiting = new();
 
     // For the applier. Who has asked for the runs that have not ended yet.
     private readonly Dictionary<(TaskId Task, long Run), (Author Who, bool Cancels)> _asked = [];
@@ -73,7 +73,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         }
     }
 
-    /// <summary>The end of the latest piece that had to be dropped.</summary>
+    /// <summary>The end of the latest chunk that had to be dropped.</summary>
     public Position DroppedUntil
     {
         get
@@ -103,30 +103,30 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         }
     }
 
-    /// <summary>Turns the buffer into a piece that waits, and returns how far the log is applied.</summary>
+    /// <summary>Turns the buffer into a chunk that waits, and returns how far the log is applied.</summary>
     public Position Close()
     {
         lock (_gate)
         {
-            ClosePiece();
+            CloseChunk();
             if (_filled.Task.IsCompleted)
                 _filled = new(TaskCreationOptions.RunContinuationsAsynchronously);
             return _until;
         }
     }
 
-    /// <summary>The oldest piece that waits, or null.</summary>
-    public HistoryPiece? Peek()
+    /// <summary>The oldest chunk that waits, or null.</summary>
+    public HistoryChunk? Peek()
     {
         lock (_gate)
-            return _waiting.TryPeek(out var piece) ? piece : null;
+            return _waiting.TryPeek(out var chunk) ? chunk : null;
     }
 
-    public void Remove(HistoryPiece written)
+    public void Remove(HistoryChunk written)
     {
         lock (_gate)
         {
-            if (_waiting.TryPeek(out var piece) && ReferenceEquals(piece, written))
+            if (_waiting.TryPeek(out var chunk) && ReferenceEquals(chunk, written))
                 _waitingBytes -= _waiting.Dequeue().Rows.Length;
         }
     }
@@ -162,7 +162,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     {
         lock (_gate)
         {
-            ClosePiece();
+            CloseChunk();
             _after = _until = _restoredAt = Position.EndOf(term, index);
         }
     }
@@ -262,8 +262,8 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         {
             ExtendTo(_command);
             _rows.Add(_command, task, run, status, author);
-            if (_rows.Bytes >= PieceBytes)
-                ClosePiece();
+            if (_rows.Bytes >= ChunkBytes)
+                CloseChunk();
         }
     }
 
@@ -275,7 +275,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         _until = position;
     }
 
-    private void ClosePiece()
+    private void CloseChunk()
     {
         if (_after == _until)
             return;
@@ -287,7 +287,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         _after = _until;
 
         // Drop the oldest. While a start replays the log, that loses least, because the files usually have those rows.
-        while (_waitingBytes > MaxWaitingBytes || _waiting.Count > MaxWaitingPieces)
+        while (_waitingBytes > MaxWaitingBytes || _waiting.Count > MaxWaitingChunks)
         {
             var dropped = _waiting.Dequeue();
             _waitingBytes = _waitingBytes - dropped.Rows.Length;

@@ -80,7 +80,7 @@ internal readonly record struct HistorySpan(Position After, Position Until, long
 internal readonly record struct Gap(Position After, Position Until);
 
 /// <summary>A span with its rows, which are an encoded <see cref="HistoryRows"/>.</summary>
-internal sealed record HistoryPiece(HistorySpan Span, ReadOnlyMemory<byte> Rows)
+internal sealed record HistoryChunk(HistorySpan Span, ReadOnlyMemory<byte> Rows)
 {
     public int CountRows()
     {
@@ -91,7 +91,7 @@ internal sealed record HistoryPiece(HistorySpan Span, ReadOnlyMemory<byte> Rows)
     }
 
     /// <inheritdoc cref="HistorySpan.Within"/>
-    public HistoryPiece? Within(Gap gap) => Span.Within(gap) is not { } part ? null
+    public HistoryChunk? Within(Gap gap) => Span.Within(gap) is not { } part ? null
         : part == Span ? this
         : new(part, Rows[BytesUpTo(part.After)..BytesUpTo(part.Until)]);
 

@@ -27,7 +27,7 @@ internal sealed class HistoryWriter(
     private readonly LogThrottle _throttle = new(time);
 
     // Volatile: written by the holder of the gate, read by queries and status.
-    private volatile HistoryShelf? _shelf;
+    private volatile HistoryFileSet? _fileSet;
     private volatile string? _error;
     private long _writtenAt = time.GetTimestamp();
 
@@ -37,15 +37,15 @@ internal sealed class HistoryWriter(
 
     public Guid? ClusterId => clusterId();
 
-    public Coverage Coverage => _shelf?.Coverage ?? Coverage.None;
+    public Coverage Coverage => _fileSet?.Coverage ?? Coverage.None;
 
     /// <summary>The gaps that another node should fill, newest first.</summary>
-    public IEnumerable<Gap> Wanted => _shelf is { Condition.HasUnread: false } shelf
-        ? shelf.FindWanted(shelf.KeptSinceMs).Select(static one => one.Gap)
+    public IEnumerable<Gap> Wanted => _fileSet is { Condition.HasUnread: false } fileSet
+        ? fileSet.FindWanted(fileSet.KeptSinceMs).Select(static one => one.Gap)
         : [];
 
-    /// <inheritdoc cref="HistoryShelf.KeptSinceMs"/>
-    public long KeptSinceMs => _shelf?.KeptSinceMs ?? 0;
+    /// <inheritdoc cref="HistoryFileSet.KeptSinceMs"/>
+    public long KeptSinceMs => _fileSet?.KeptSinceMs ?? 0;
 
     /// <summary>
     /// How far back the oldest row can be, up to keep. It is keep if the files begin where the log begins. Null until
@@ -78,11 +78,11 @@ internal sealed class HistoryWriter(
     }
 
     public Task RunOnceAsync(CancellationToken stopping) => UseAsync(
-        shelf =>
+        fileSet =>
         {
             // This makes room, so it comes first.
-            shelf.Tidy();
-            Write(shelf);
+            fileSet.Tidy();
+            Write(fileSet);
         },
         Patience, stopping);
 
@@ -95,16 +95,16 @@ internal sealed class HistoryWriter(
 
     /// <summary>A start applies only what follows its snapshot. So the rows before it must be durable first.</summary>
     public Task SyncAsync(CancellationToken cancellationToken) => UseAsync(
-        shelf =>
+        fileSet =>
         {
-            Write(shelf);
-            shelf.Sync();
+            Write(fileSet);
+            fileSet.Sync();
         },
         Patience, cancellationToken);
 
-    /// <summary>Returns whether the piece was written.</summary>
-    public Task<bool> FillAsync(HistoryPiece piece, CancellationToken stopping) =>
-        UseAsync(shelf => shelf.Fill(piece), Patience, stopping);
+    /// <summary>Returns whether the chunk was written.</summary>
+    public Task<bool> FillAsync(HistoryChunk chunk, CancellationToken stopping) =>
+        UseAsync(fileSet => fileSet.Fill(chunk), Patience, stopping);
 
     /// <summary>For a reader. The next write sets the file aside.</summary>
     public void NoteDamage(HistoryFile file, string why) => _damaged[file.Name] = why;
@@ -113,11 +113,11 @@ internal sealed class HistoryWriter(
     /// <param name="isCopying">Whether another node may have rows that this one lacks.</param>
     public Finding? FindTrouble(bool isCopying)
     {
-        var condition = _shelf?.Condition ?? new();
+        var condition = _fileSet?.Condition ?? new();
         var silence = time.GetElapsedTime(Volatile.Read(ref _writtenAt));
         if ((_error ?? condition.Error) is { } error)
             return ClusterProblems.HistoryFailing.About(detail: error);
-        if (_shelf is not null && silence > 2 * Patience)
+        if (_fileSet is not null && silence > 2 * Patience)
             return ClusterProblems.HistoryFailing.About(detail: "its files are slow or do not respond");
         if (condition.IsDiskShort)
             return ClusterProblems.HistoryFailing.About(detail: "it deletes rows early to keep the disk free");
@@ -136,13 +136,13 @@ internal sealed class HistoryWriter(
     /// <summary>Leaves files that are whole for other programs, unless that takes long.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (_shelf is null || !await _gate.WaitAsync(interval))
+        if (_fileSet is null || !await _gate.WaitAsync(interval))
             return;
         await WaitQuietlyAsync(store.RunAsync(Close), interval, CancellationToken.None);
 
         void Close()
         {
-            Guard(() => Write(_shelf));
+            Guard(() => Write(_fileSet));
             Guard(store.Dispose);
         }
     }
@@ -153,7 +153,7 @@ internal sealed class HistoryWriter(
     /// </summary>
     private bool IsLoss(Gap gap) => gap.After != default || gap.Until == Recorder.DroppedUntil;
 
-    private Finding? FindShortness(ShelfCondition condition)
+    private Finding? FindShortness(FileSetCondition condition)
     {
         var cause = condition.IsFull && Reach < options.Keep ? Findings.OfMaxBytes
             : options.Keep < HistoryOptions.ShortestMeant ? Findings.OfKeep
@@ -162,39 +162,39 @@ internal sealed class HistoryWriter(
         return cause is null ? null : ClusterProblems.HistoryShort.About(detail: cause) with { Until = new(oldestMs) };
     }
 
-    private void Write(HistoryShelf shelf)
+    private void Write(HistoryFileSet fileSet)
     {
         // The log was put back to an earlier state, without the history. New rows would look like known ones.
-        if (Recorder.Applied is (var applied, IsCurrent: true) && shelf.Coverage.Until > applied)
+        if (Recorder.Applied is (var applied, IsCurrent: true) && fileSet.Coverage.Until > applied)
         {
-            foreach (var file in shelf.Coverage.Files)
-                shelf.SetAside(file.Name, "the history is ahead of the log");
+            foreach (var file in fileSet.Coverage.Files)
+                fileSet.SetAside(file.Name, "the history is ahead of the log");
         }
 
         foreach (var name in _damaged.Keys)
         {
-            if (_damaged.TryRemove(name, out var why) && shelf.Coverage.Files.Any(file => file.Name == name))
-                shelf.SetAside(name, why);
+            if (_damaged.TryRemove(name, out var why) && fileSet.Coverage.Files.Any(file => file.Name == name))
+                fileSet.SetAside(name, why);
         }
 
-        // Write the pieces that wait before closing a new one. If writes fail, the first call throws. Otherwise each
-        // failed iteration would add a small piece, and only so many pieces can wait.
+        // Write the chunks that wait before closing a new one. If writes fail, the first call throws. Otherwise each
+        // failed iteration would add a small chunk, and only so many chunks can wait.
         WriteWaiting(Recorder.Applied.Until);
         WriteWaiting(Recorder.Close());
         Volatile.Write(ref _writtenAt, time.GetTimestamp());
 
         void WriteWaiting(Position until)
         {
-            while (Recorder.Peek() is { } piece && piece.Span.After < until)
+            while (Recorder.Peek() is { } chunk && chunk.Span.After < until)
             {
-                shelf.Record(piece);
-                Recorder.Remove(piece);
+                fileSet.Record(chunk);
+                Recorder.Remove(chunk);
             }
         }
     }
 
     /// <summary>Returns whether the work has succeeded in time.</summary>
-    private async Task<bool> UseAsync(Action<HistoryShelf> work, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<bool> UseAsync(Action<HistoryFileSet> work, TimeSpan limit, CancellationToken cancellationToken)
     {
         if (clusterId() is not { } cluster)
             return false;
@@ -211,7 +211,7 @@ internal sealed class HistoryWriter(
 
         void Work()
         {
-            Volatile.Write(ref isDone, Guard(() => work(_shelf ??= new(store, cluster, options, time, logger))));
+            Volatile.Write(ref isDone, Guard(() => work(_fileSet ??= new(store, cluster, options, time, logger))));
             _gate.Release();
         }
     }

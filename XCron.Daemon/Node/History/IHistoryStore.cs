@@ -19,14 +19,14 @@ internal interface IHistoryStore : IDisposable
     /// <summary>Returns null if the file was never written, as after a crash.</summary>
     HistoryFile? Open(string name);
 
-    /// <summary>Makes a file that has this piece, or makes none.</summary>
-    HistoryFile Create(Guid cluster, HistoryPiece piece);
+    /// <summary>Makes a file that has this chunk, or makes none.</summary>
+    HistoryFile Create(Guid cluster, HistoryChunk chunk);
 
     /// <summary>
-    /// Adds a piece that touches the span of the file: its rows and its span, or neither. A power failure can undo this
+    /// Adds a chunk that touches the span of the file: its rows and its span, or neither. A power failure can undo this
     /// until the file is synced or sealed.
     /// </summary>
-    HistoryFile Add(HistoryFile file, HistoryPiece piece);
+    HistoryFile Add(HistoryFile file, HistoryChunk chunk);
 
     void Sync(HistoryFile file);
 

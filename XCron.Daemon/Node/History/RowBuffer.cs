@@ -24,7 +24,7 @@ internal sealed class RowBuffer
 
     private readonly byte[] _row = new byte[MaxRowBytes];
     private readonly byte[] _text = new byte[4 * MaxTextCharacters];
-    private readonly byte[] _rows = new byte[HistoryRecorder.PieceBytes + MaxRowBytes];
+    private readonly byte[] _rows = new byte[HistoryRecorder.ChunkBytes + MaxRowBytes];
 
     public int Bytes { get; private set; }
 
@@ -43,7 +43,7 @@ internal sealed class RowBuffer
         return Math.Max(1, (int)((hash ^ (hash >> 23)) & 0x7F_FFFF));
     }
 
-    /// <summary>Call this only while the buffer has less than <see cref="HistoryRecorder.PieceBytes"/>.</summary>
+    /// <summary>Call this only while the buffer has less than <see cref="HistoryRecorder.ChunkBytes"/>.</summary>
     public void Add(Position position, TaskRecord task, FinishedRun run, HistoryStatus status, Author? author)
     {
         var row = new WireWriter(_row);

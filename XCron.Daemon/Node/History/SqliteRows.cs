@@ -61,12 +61,12 @@ internal static class SqliteRows
             ? (ends[0], ends[1])
             : (FirstNumber, FirstNumber - 1);
 
-    public static void Insert(SqliteDatabase database, HistoryPiece piece, bool isOlder)
+    public static void Insert(SqliteDatabase database, HistoryChunk chunk, bool isOlder)
     {
         var (first, last) = NumbersIn(database);
         var insert = database.Prepare(InsertSql);
-        var number = isOlder ? first - piece.CountRows() : last + 1;
-        for (var rows = new WireReader(piece.Rows.Span); !rows.AtEnd && rows.ReadTag() != 0; number++)
+        var number = isOlder ? first - chunk.CountRows() : last + 1;
+        for (var rows = new WireReader(chunk.Rows.Span); !rows.AtEnd && rows.ReadTag() != 0; number++)
         {
             raw.sqlite3_clear_bindings(insert);
             raw.sqlite3_bind_int64(insert, Fields + 1, number);

@@ -84,9 +84,9 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         };
     }
 
-    public HistoryFile Create(Guid cluster, HistoryPiece piece)
+    public HistoryFile Create(Guid cluster, HistoryChunk chunk)
     {
-        var began = DateTimeOffset.FromUnixTimeMilliseconds(piece.Span.UntilMs)
+        var began = DateTimeOffset.FromUnixTimeMilliseconds(chunk.Span.UntilMs)
             .ToString("yyyy-MM-dd-HHmmss", CultureInfo.InvariantCulture);
         var name = Enumerable.Range(1, int.MaxValue).Select(number => $"{began}-{number}{Ending}")
             .First(free => !File.Exists(PathOf(free)));
@@ -100,7 +100,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
             database.ReadNumbers(
                 "INSERT INTO span (cluster_high, cluster_low) VALUES (?, ?)", BitConverter.ToInt64(id),
                 BitConverter.ToInt64(id, sizeof(long)));
-            return Commit(database, name, piece, piece.Span);
+            return Commit(database, name, chunk, chunk.Span);
         }
         catch (IOException)
         {
@@ -109,14 +109,14 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         }
     }
 
-    public HistoryFile Add(HistoryFile file, HistoryPiece piece) => Write(file, database =>
+    public HistoryFile Add(HistoryFile file, HistoryChunk chunk) => Write(file, database =>
     {
         // While somebody keeps a read open, the write-ahead log only grows.
         var walBytes = new FileInfo(PathOf($"{file.Name}-wal")) is { Exists: true } wal ? wal.Length : 0;
         if (walBytes > MaxWalBytes)
             throw new IOException($"{file.Name}: somebody keeps reading it");
         database.Execute("BEGIN IMMEDIATE");
-        var added = Commit(database, file.Name, piece, file.Span.Join(piece.Span));
+        var added = Commit(database, file.Name, chunk, file.Span.Join(chunk.Span));
         return added with { Bytes = added.Bytes + walBytes };
     });
 
@@ -193,10 +193,10 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         };
     }
 
-    private static HistoryFile Commit(SqliteDatabase database, string name, HistoryPiece piece, HistorySpan span)
+    private static HistoryFile Commit(SqliteDatabase database, string name, HistoryChunk chunk, HistorySpan span)
     {
-        // The span already includes the piece. A piece that ends before the span does goes in front of the other rows.
-        SqliteRows.Insert(database, piece, isOlder: piece.Span.Until < span.Until);
+        // The span already includes the chunk. A chunk that ends before the span does goes in front of the other rows.
+        SqliteRows.Insert(database, chunk, isOlder: chunk.Span.Until < span.Until);
         var (after, until, sinceMs, untilMs, oldestMs) = span;
         database.ReadNumbers(
             "UPDATE span SET (after_term, after_entry, after_ordinal, until_term, until_entry, until_ordinal, "

@@ -45,7 +45,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// needs a success.
     /// </summary>
     public static RepairOutcome? Judge(RepairCheck check, TimeView time) =>
-        Repair.For(time) is Repair.Retry or Repair.MakeUp ? check.Of(time, RepairAsk.Advice).Outcome : null;
+        Repair.For(time) is Repair.Retry or Repair.MakeUp ? check.Of(time, RepairRequest.Advice).Outcome : null;
 
     /// <summary>A time needs no repair if another run does the work of its day.</summary>
     public static string RepairOf(TimeView time, RepairOutcome? outcome) =>
@@ -269,7 +269,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ => null,
         };
 
-        RepairOutcome OutcomeIfAsked() => check.Of(time, new(RepairAsker.ByName)).Outcome;
+        RepairOutcome OutcomeIfAsked() => check.Of(time, new(RepairRequester.ByName)).Outcome;
     }
 
     private bool IsPausedWithOthers(TaskRecord task) => tasks.Pauses.CountTasks(SharedPauses.TimeOf(task)) > 1;
@@ -344,7 +344,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when outcome is not null => (NextActions.Inspect, show),
 
             // Without an outcome, the advice is about what keeps the run from succeeding.
-            _ when needsNewBody && check.Of(time, RepairAsk.Advice).Outcome == RepairOutcome.Hastens =>
+            _ when needsNewBody && check.Of(time, RepairRequest.Advice).Outcome == RepairOutcome.Hastens =>
                 (NextActions.Retry, retry),
             DebtCause.Running or DebtCause.Cancelled => (NextActions.CheckWorker, show),
             _ when task.Queue is { Limits.IsPaused: true } queue =>

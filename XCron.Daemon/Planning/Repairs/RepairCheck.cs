@@ -19,7 +19,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// <remarks>
 /// <see cref="RepairCommands"/> makes the command, and <see cref="ManualRunCheck"/> says whether the log would accept
 /// it. This class then looks for objections that the log cannot see, such as a deadline that has passed, or another run
-/// on the same day. <see cref="RepairAsker"/> decides whether an objection is a warning or a refusal.
+/// on the same day. <see cref="RepairRequester"/> decides whether an objection is a warning or a refusal.
 /// <para>
 /// For example, Monday's run has failed, and a person has paused the task. A retry that names Monday's run gets a
 /// warning. xcron itself does not advise that retry.
@@ -53,7 +53,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
     /// Says whether the latest run of the time is the run that the caller means. It is not if the caller has seen an
     /// earlier run. Null accepts any run.
     /// </param>
-    public RepairVerdict Of(TimeView time, RepairAsk ask, int opening = 0, Predicate<RunView>? isMeant = null)
+    public RepairVerdict Of(TimeView time, RepairRequest ask, int opening = 0, Predicate<RunView>? isMeant = null)
     {
         if (ask.UnlessSettled && time.IsForgotten)
             return Forgotten;
@@ -110,7 +110,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
         // If the task remembers a run for the time, the log opens no second one. An extra run is for a time that the
         // schedule does not have.
         var hasNothingToWeigh = isRemembered || view.IsOneTime || command.Extra;
-        var verdict = hasNothingToWeigh ? new(RepairOutcome.Opens) : Weigh(time, new(RepairAsker.ByName));
+        var verdict = hasNothingToWeigh ? new(RepairOutcome.Opens) : Weigh(time, new(RepairRequester.ByName));
         return verdict.Error is null ? verdict with { Command = new() { Run = command } } : verdict;
     }
 
@@ -171,7 +171,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
     /// <summary>
     /// For a time that the log would send: collects the objections, and turns them into warnings or a refusal.
     /// </summary>
-    private RepairVerdict Weigh(TimeView time, RepairAsk ask)
+    private RepairVerdict Weigh(TimeView time, RepairRequest ask)
     {
         var opens = time.Latest is not { IsOpen: true };
         var ofSameDay = opens ? Nearby.OfSameDay(time) : null;
@@ -181,7 +181,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
             return Refusal(RepairOutcome.DayIsDone, why, ApiReason.TimeSettled);
         }
 
-        var acceptsRisk = ask.Asker == RepairAsker.ByName || ask.AcceptsInDoubt;
+        var acceptsRisk = ask.Asker == RepairRequester.ByName || ask.AcceptsInDoubt;
         if (opens && !acceptsRisk && Repair.IsInDoubt(Task, time, ask.KeepsIds))
             return InDoubt;
 
@@ -209,7 +209,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
     /// What people have done about a time that still needs a success. They may have done its work or made the work
     /// needless, but xcron cannot know that.
     /// </summary>
-    private IEnumerable<Objection> FindActionsOfPeople(TimeView time, RepairAsk ask)
+    private IEnumerable<Objection> FindActionsOfPeople(TimeView time, RepairRequest ask)
     {
         if (!time.IsUnsettled)
             yield break;
@@ -317,7 +317,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskRunsView view, long now
     private sealed record Objection(RepairOutcome Outcome, Wording Text, bool StopsBulk)
     {
         /// <summary>Whether this asker gets a refusal, and not only a warning.</summary>
-        public bool Stops(RepairAsker asker) =>
-            asker == RepairAsker.Advice || (asker == RepairAsker.Bulk && StopsBulk);
+        public bool Stops(RepairRequester asker) =>
+            asker == RepairRequester.Advice || (asker == RepairRequester.Bulk && StopsBulk);
     }
 }

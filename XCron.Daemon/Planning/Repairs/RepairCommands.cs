@@ -10,7 +10,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// attempt, with the same id. A make-up starts a run that has the id of the time. A repetition starts a run with a new
 /// id. <see cref="RepairCheck"/> then says whether the command may be sent.
 /// </summary>
-internal sealed class RepairCommands(ITaskReader tasks, TaskRunsView view, long nowMs, RepairAsk ask)
+internal sealed class RepairCommands(ITaskReader tasks, TaskRunsView view, long nowMs, RepairRequest ask)
 {
     /// <summary>Null if the time needs nothing, or the schedule is still to send it.</summary>
     public TaskCommand? For(TimeView time) => Repair.ForNamed(time) switch
@@ -31,7 +31,7 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskRunsView view, long 
             Attempt = run.Attempt,
             NowMs = nowMs,
             UnlessSettled = ask.UnlessSettled,
-            InBulk = ask is { Asker: RepairAsker.Bulk, AcceptsLate: false } && view.IsOneTime,
+            InBulk = ask is { Asker: RepairRequester.Bulk, AcceptsLate: false } && view.IsOneTime,
         },
     };
 

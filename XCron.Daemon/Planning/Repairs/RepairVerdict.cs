@@ -90,15 +90,16 @@ internal enum RepairOutcome
 }
 
 /// <summary>The options of a request for a repair: who asks, and which risks the caller accepts.</summary>
-internal sealed record RepairAsk(RepairAsker Asker)
+internal sealed record RepairRequest(RepairRequester Asker)
 {
-    public static RepairAsk Advice { get; } = new(RepairAsker.Advice) { UnlessSettled = true };
+    public static RepairRequest Advice { get; } = new(RepairRequester.Advice) { UnlessSettled = true };
 
-    public static RepairAsk InBulk { get; } = new(RepairAsker.Bulk) { UnlessSettled = true };
+    public static RepairRequest InBulk { get; } = new(RepairRequester.Bulk) { UnlessSettled = true };
 
-    public static RepairAsk Repetition { get; } = new(RepairAsker.Bulk) { KeepsIds = false, RepeatsSuccess = true };
+    public static RepairRequest Repetition { get; } =
+        new(RepairRequester.Bulk) { KeepsIds = false, RepeatsSuccess = true };
 
-    public static RepairAsk AllOfTask { get; } = InBulk with { NamesTask = true };
+    public static RepairRequest AllOfTask { get; } = InBulk with { NamesTask = true };
 
     /// <summary>Whether a person has named the task, although not its runs.</summary>
     public bool NamesTask { get; init; }
@@ -125,7 +126,7 @@ internal sealed record RepairAsk(RepairAsker Asker)
 /// <summary>
 /// Who asks for a repair. That decides the effect of an objection, such as a deadline that has passed.
 /// </summary>
-internal enum RepairAsker
+internal enum RepairRequester
 {
     /// <summary>A person has named the run or its time. An objection is only a warning.</summary>
     ByName,

@@ -13,7 +13,7 @@ namespace XCron.Daemon.State.Tables;
 /// <param name="changes">Held during each change of the table.</param>
 internal sealed class TaskIncidents(IncidentTable table, AlertDeliveries deliveries, Lock changes)
 {
-    private readonly IncidentRoom _room = new(table, deliveries);
+    private readonly IncidentQuota _room = new(table, deliveries);
 
     /// <summary>
     /// Whether a failure alone sends no alert. With only_latest, Tuesday's success makes up for Monday's failure, so

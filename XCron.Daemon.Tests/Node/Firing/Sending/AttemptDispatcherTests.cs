@@ -37,7 +37,8 @@ internal sealed class AttemptDispatcherTests : IDisposable
         var target = new FakeTarget((_, _) =>
         {
             if (_shortages-- > 0)
-                throw new HttpRequestException("connecting failed", new ShortageException("no descriptor is left"));
+                throw new HttpRequestException(
+                    "connecting failed", new ResourceExhaustedException("no descriptor is left"));
             _sent++;
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK));
         });

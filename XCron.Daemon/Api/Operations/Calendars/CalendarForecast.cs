@@ -76,8 +76,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
 
             // old.Task is the task as the stored calendar plans it now. The new calendar goes on from there.
-            var old = new ComingTimes(task, oldPlanner, _nowMs);
-            var next = new ComingTimes(old.Task, planner, _nowMs);
+            var old = new UpcomingTimes(task, oldPlanner, _nowMs);
+            var next = new UpcomingTimes(old.Task, planner, _nowMs);
             var differences = new RunDifferences(
                 old, next, planner.Zone, days.For(task.Definition.Calendar!.Value));
             if (!differences.DroppedAndAdded().Any())
@@ -156,14 +156,14 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     /// Returns the due time of a run that starts at once only because of the new calendar, or 0. For example, Monday's
     /// run is due at 02:00, and at noon Monday becomes a working day.
     /// </summary>
-    private long NewlyDueMs(ComingTimes old, ComingTimes next, in ScheduleSpec spec)
+    private long NewlyDueMs(UpcomingTimes old, UpcomingTimes next, in ScheduleSpec spec)
     {
         var dueMs = RunsNowMs(next, spec);
         return dueMs != 0 && dueMs != RunsNowMs(old, spec) ? dueMs : 0;
     }
 
     /// <summary>Returns a due time that has passed and that the task's rule for misfires lets run now, or 0.</summary>
-    private long RunsNowMs(ComingTimes times, in ScheduleSpec spec)
+    private long RunsNowMs(UpcomingTimes times, in ScheduleSpec spec)
     {
         var task = times.Task;
         var isDue = task.Phase != TaskPhase.Paused && task.NextDueMs != 0 && task.NextRunMs <= _nowMs;

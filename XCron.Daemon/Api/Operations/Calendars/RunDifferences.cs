@@ -11,7 +11,8 @@ namespace XCron.Daemon.Api.Operations.Calendars;
 /// <param name="before">The times by the stored calendar.</param>
 /// <param name="after">The times by the new calendar.</param>
 /// <param name="changedDays">The periods in which the two versions can differ.</param>
-internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone zone, IEnumerable<Period> changedDays)
+internal sealed class RunDifferences(
+    UpcomingTimes before, UpcomingTimes after, Zone zone, IEnumerable<Period> changedDays)
 {
     /// <summary>The runs that only one version has, by time. Each is found when it is asked for.</summary>
     public IEnumerable<RunChange> DroppedAndAdded()
@@ -52,7 +53,7 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     }
 
     /// <summary>Returns the first due time and the number of the runs of a day that only the own version has.</summary>
-    private static IEnumerable<(long DueMs, long Runs)> Extra(ComingTimes own, ComingTimes other, Period day)
+    private static IEnumerable<(long DueMs, long Runs)> Extra(UpcomingTimes own, UpcomingTimes other, Period day)
     {
         foreach (var (startMs, endMs) in PartsWithoutRuns(other, day))
         {
@@ -65,7 +66,7 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     /// <summary>
     /// Both versions have the same times of day. So a version can only lack the whole day, its beginning or its end.
     /// </summary>
-    private static Period[] PartsWithoutRuns(ComingTimes times, Period day)
+    private static Period[] PartsWithoutRuns(UpcomingTimes times, Period day)
     {
         var firstMs = times.NextFrom(day.StartMs);
         if (firstMs == 0 || firstMs > day.EndMs)

@@ -87,7 +87,7 @@ internal sealed class StatsOperation(
 }
 
 /// <summary>GET /xcron/timeline: counts past runs by outcome, and future runs, for each step of time.</summary>
-internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns)
+internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRuns, UpcomingRuns upcomingRuns)
     : IQueryOperation<TimeSteps, TimelineResponse>
 {
     public static readonly FieldTable Parameters = new("", [.. TimeSteps.Fields]);
@@ -108,7 +108,7 @@ internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRun
             timeline.Retrying[step] += run.Open!.IsFailing ? 1 : 0;
         }
 
-        timeline.IsComplete = await comingRuns.AddToAsync(
+        timeline.IsComplete = await upcomingRuns.AddToAsync(
             timeline.FromMs, timeline.StepMs, timeline.Due, timeline.Overdue, caller.Aborted);
         return ResponseOf(timeline);
     }

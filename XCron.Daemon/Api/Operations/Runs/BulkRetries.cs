@@ -18,7 +18,7 @@ internal static class BulkRetries
         new(view.Task.Id, time.ScheduledMs, time.Latest);
 
     public static RepairVerdict Judge(
-        RepairGate gate, RepairAsk ask, RepairCheck check, BulkItem item, int opening) =>
+        RepairGate gate, RepairRequest ask, RepairCheck check, BulkItem item, int opening) =>
         gate.Of(check, check.View.At(item.TimeMs), ask, opening, item.Means);
 
     private static bool CanBeRetried(TimeView time) =>

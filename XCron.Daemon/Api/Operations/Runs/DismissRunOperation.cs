@@ -189,7 +189,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                     task.IsWatched ? ActionRefusals.DismissUntil : ActionRefusals.PauseInstead));
         }
 
-        var wish = new DismissalWish(request.ScheduledMs, request.UntilMs)
+        var wish = new DismissalRequest(request.ScheduledMs, request.UntilMs)
         {
             Skips = request.Skips, RunsFollowers = request.Followers == Run,
         };

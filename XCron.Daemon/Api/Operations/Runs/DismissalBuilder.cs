@@ -31,7 +31,7 @@ internal sealed class DismissalBuilder
     // Null unless the task is watched and has a next due time.
     private readonly DueTimes? _due;
 
-    public DismissalBuilder(StateAccess state, ApiSettings settings, TaskRecord task, DismissalWish wish)
+    public DismissalBuilder(StateAccess state, ApiSettings settings, TaskRecord task, DismissalRequest wish)
     {
         var nowMs = state.NowMs;
         _state = state;
@@ -139,7 +139,7 @@ internal sealed class DismissalBuilder
 }
 
 /// <summary>What a person wants to dismiss: one time, or all times up to UntilMs. The other field is 0.</summary>
-internal sealed record DismissalWish(long ScheduledMs, long UntilMs)
+internal sealed record DismissalRequest(long ScheduledMs, long UntilMs)
 {
     /// <summary>Whether it includes times that have had no attempt.</summary>
     public bool Skips { get; init; }

@@ -21,11 +21,12 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// the others from new to old.
 /// </summary>
 /// <remarks>
-/// The rows have three sources: the view of the one task or the node's recent runs, <see cref="ComingRuns"/> for
+/// The rows have three sources: the view of the one task or the node's recent runs, <see cref="UpcomingRuns"/> for
 /// runs that have not started, and <see cref="UnsettledRuns"/> for the lists with one row for each scheduled time.
 /// </remarks>
 internal sealed class ListRunsOperation(
-    StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView, ApiSettings settings)
+    StateAccess state, IRecentRuns recentRuns, UpcomingRuns upcomingRuns, IClusterView clusterView,
+    ApiSettings settings)
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
     private const string Due = RunPresenter.Due;
@@ -275,7 +276,7 @@ internal sealed class ListRunsOperation(
 
         // Runs that have not started are the last ones in the order.
         if (request.Status is Due or RunPresenter.Waiting)
-            runs.AddRange(comingRuns.Find(request.ToDueQuery(state.NowMs)));
+            runs.AddRange(upcomingRuns.Find(request.ToDueQuery(state.NowMs)));
         var attempts = request.Record is null ? null : recentRuns.ReadAttempts(request.Record.Id);
         var urls = new Dictionary<TaskId, string?>();
         var repairs = new RepairPresenter(state, view);

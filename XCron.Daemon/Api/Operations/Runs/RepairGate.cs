@@ -18,7 +18,7 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
 {
     /// <inheritdoc cref="RepairCheck.Of"/>
     public RepairVerdict Of(
-        RepairCheck check, TimeView time, RepairAsk ask, int opening = 0, Predicate<RunView>? isMeant = null)
+        RepairCheck check, TimeView time, RepairRequest ask, int opening = 0, Predicate<RunView>? isMeant = null)
     {
         var task = check.View.Task;
         var verdict = check.Of(time, ask, opening, isMeant);

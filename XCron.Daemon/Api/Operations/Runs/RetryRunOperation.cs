@@ -117,7 +117,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
         var verdict = gate.Of(
             check,
             time,
-            new(RepairAsker.ByName) { UnlessSettled = unlessSettled },
+            new(RepairRequester.ByName) { UnlessSettled = unlessSettled },
             isMeant: run => request.Means(run) && (!plan.Has(task.Id) || plan.Has(task.Id, time)));
         if (verdict.Error is not null)
             return verdict.Error;
@@ -185,7 +185,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
     {
         var planner = new BulkPlanner(state, request.Intent)
         {
-            Judge = (check, item, opening) => BulkRetries.Judge(gate, RepairAsk.AllOfTask, check, item, opening),
+            Judge = (check, item, opening) => BulkRetries.Judge(gate, RepairRequest.AllOfTask, check, item, opening),
             WaitsForRoom = false,
         };
         var tally = planner.Tally;

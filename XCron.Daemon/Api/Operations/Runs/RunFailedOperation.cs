@@ -50,7 +50,7 @@ internal sealed class RunFailedOperation(
         // A person who lists run_ids gets these runs even if their times are settled. A person who selects by error
         // knows how the runs failed, and so accepts that their work may have been done.
         var isByName = request is { Runs: not null, UnlessSettled: false };
-        var ask = new RepairAsk(isByName ? RepairAsker.ByName : RepairAsker.Bulk)
+        var ask = new RepairRequest(isByName ? RepairRequester.ByName : RepairRequester.Bulk)
         {
             KeepsIds = request.KeepsIds,
             UnlessSettled = !isByName,
@@ -142,7 +142,7 @@ internal sealed class RunFailedOperation(
 
     /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>
     /// <param name="opening">How many runs of the task the planner is opening just now.</param>
-    private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, BulkItem item, int opening)
+    private RepairVerdict Judge(RepairGate gate, RepairRequest ask, RepairCheck check, BulkItem item, int opening)
     {
         if (check.View.OfRun(item.Seen!.Sequence) is not { } time)
             return Refusal(ResultCode.UnknownRun);

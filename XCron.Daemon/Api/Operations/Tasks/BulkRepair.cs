@@ -39,8 +39,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private bool AsksForExpired => request.Filter.State == TaskWords.Expired;
 
-    private RepairAsk Ask =>
-        field ??= RepairAsk.InBulk with { AcceptsInDoubt = request.IncludesUnknown, AcceptsLate = AsksForExpired };
+    private RepairRequest Ask =>
+        field ??= RepairRequest.InBulk with { AcceptsInDoubt = request.IncludesUnknown, AcceptsLate = AsksForExpired };
 
     /// <param name="audit">Gets the tasks that change, or null.</param>
     public async Task<BulkOutcome> RunAsync(AuditNotes? audit)
@@ -251,8 +251,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
             return new(RepairOutcome.Settled);
 
         var wish = isOne
-            ? new DismissalWish(ScheduledMs: item.TimeMs, UntilMs: 0)
-            : new DismissalWish(ScheduledMs: 0, UntilMs: _untilMs);
+            ? new DismissalRequest(ScheduledMs: item.TimeMs, UntilMs: 0)
+            : new DismissalRequest(ScheduledMs: 0, UntilMs: _untilMs);
         var plan = new DismissalBuilder(state, settings, view.Task, wish);
         if (plan.Error is { } error)
             return new(RepairOutcome.Refused) { Error = error };

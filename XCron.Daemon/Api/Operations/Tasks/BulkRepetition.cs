@@ -78,7 +78,7 @@ internal sealed class BulkRepetition(StateAccess state, RepairGate gate, BulkReq
     }
 
     private RepairVerdict Judge(RepairCheck check, BulkItem item, int opening) =>
-        BulkRetries.Judge(gate, RepairAsk.Repetition, check, item, opening);
+        BulkRetries.Judge(gate, RepairRequest.Repetition, check, item, opening);
 
     private void Count(FinishedRun run)
     {

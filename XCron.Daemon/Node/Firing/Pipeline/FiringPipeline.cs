@@ -162,7 +162,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
     public bool LacksResources =>
-        Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
+        Dispatcher.WasShort || ResourceExhaustedException.OfNow() is not null || WhyNotAllRun is not null;
 
     /// <summary>
     /// Returns the greatest lateness of the runs that this process has caught up on since the last call, right after

@@ -2,7 +2,7 @@ using XCron.Daemon.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Hosting.Configuration;
 
-internal sealed class RecoverAskTests
+internal sealed class RecoverRequestTests
 {
     private LoadedConfiguration _configuration = null!;
 
@@ -23,7 +23,7 @@ internal sealed class RecoverAskTests
     {
         var recover = Recover(switches);
 
-        Assert.That(recover.Ask, Is.EqualTo(new RecoverAsk(Enum.Parse<RecoverAction>(action), cuts, isConfirmed)));
+        Assert.That(recover.Ask, Is.EqualTo(new RecoverRequest(Enum.Parse<RecoverAction>(action), cuts, isConfirmed)));
     }
 
     [Test]

@@ -9,7 +9,7 @@ namespace XCron.Raft.Tests.EndToEnd;
 
 /// <summary>The other end of a lane as a bare socket that does everything wrong.</summary>
 [Category("EndToEnd")]
-internal sealed class PeerLaneTests
+internal sealed class PeerStreamTests
 {
     private const int HeaderBytes = 9;
     private const int PrefaceBytes = 24;

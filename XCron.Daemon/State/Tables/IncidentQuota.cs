@@ -7,14 +7,14 @@ namespace XCron.Daemon.State.Tables;
 /// Limits the incidents of tasks. A task that gets none is not forgotten: status finds it in the state, and the
 /// reconciler reports it, together with its family.
 /// </summary>
-internal sealed class IncidentRoom(IncidentTable table, AlertDeliveries deliveries)
+internal sealed class IncidentQuota(IncidentTable table, AlertDeliveries deliveries)
 {
     public const int MaxTasks = 1000;
 
     /// <summary>For periodic tasks, whose incidents can stay open for long. A webhook lists as many at once.</summary>
     public const int MaxOfFamily = 100;
 
-    private readonly FormerIncidentRoom _former = new(table, deliveries);
+    private readonly FormerIncidentQuota _former = new(table, deliveries);
 
     // The revision of the table in which no room was found. The search is not repeated for each of many failures.
     private long _fullAt;

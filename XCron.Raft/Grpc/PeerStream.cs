@@ -12,7 +12,7 @@ namespace XCron.Raft.Grpc;
 /// The stream from this node to a peer on one lane. Sends requests and receives their answers. If the connection fails,
 /// it connects again with a backoff, until the transport is disposed.
 /// </summary>
-internal sealed class PeerLane : IAsyncDisposable
+internal sealed class PeerStream : IAsyncDisposable
 {
     private static readonly TimeSpan WrongSecretRetry = TimeSpan.FromSeconds(10);
 
@@ -39,7 +39,7 @@ internal sealed class PeerLane : IAsyncDisposable
     // Written by the transport, read by the running task.
     private volatile bool _isMember = true;
 
-    public PeerLane(
+    public PeerStream(
         Member peer,
         Lane lane,
         IRaftTransportHost host,

@@ -8,12 +8,12 @@ namespace XCron.Daemon.Contract.Json;
 /// The words that people try as fields and query parameters: those of Cloud Tasks, QStash, Dkron, xxl-job, Hangfire,
 /// BullMQ, Kubernetes and Quartz, and plain guesses. None is accepted. They only choose the advice of a refusal.
 /// </summary>
-internal static class FieldGuesses
+internal static class FieldSuggestions
 {
     /// <summary>
     /// A row counts only for calls that have its target. A word such as "retry.delay" counts only in that object.
     /// </summary>
-    public static readonly FieldGuess[] All =
+    public static readonly FieldSuggestion[] All =
     [
         // When a task runs.
         new("cron crontab cron_expression cron_expr cron_schedule cron_spec expression expr schedule schedule_conf "
@@ -122,7 +122,7 @@ internal static class FieldGuesses
         ("minutes", "m"), ("hours", "h"),
     ];
 
-    private static readonly ILookup<string, FieldGuess> ByWord = All
+    private static readonly ILookup<string, FieldSuggestion> ByWord = All
         .SelectMany(static guess => guess.Words.Split(' '), static (guess, word) => (Word: Plain(word), Guess: guess))
         .ToLookup(static pair => pair.Word, static pair => pair.Guess);
 
@@ -136,7 +136,7 @@ internal static class FieldGuesses
         return plain.StartsWith(Vendor, StringComparison.Ordinal) ? plain[Vendor.Length..] : plain;
     }
 
-    public static IEnumerable<FieldGuess> Of(string plainWord) => ByWord[plainWord];
+    public static IEnumerable<FieldSuggestion> Of(string plainWord) => ByWord[plainWord];
 
     public static bool IsWrapper(string plainWord) => Wrappers.Contains(plainWord);
 
@@ -153,14 +153,14 @@ internal static class FieldGuesses
     }
 }
 
-/// <summary>A row of <see cref="FieldGuesses"/>.</summary>
+/// <summary>A row of <see cref="FieldSuggestions"/>.</summary>
 /// <param name="Words">With spaces between them.</param>
 /// <param name="Target">The path of the right field.</param>
 /// <param name="Convert">Gives the value for that field.</param>
-internal sealed record FieldGuess(string Words, string Target, Func<GuessedValue, Field, string?> Convert)
+internal sealed record FieldSuggestion(string Words, string Target, Func<GuessedValue, Field, string?> Convert)
 {
     /// <summary>For words that have no field. The advice holds for the calls that have the target.</summary>
-    public FieldGuess(string words, string target, Wording advice)
+    public FieldSuggestion(string words, string target, Wording advice)
         : this(words, target, Hidden) => Advice = advice;
 
     public Wording? Advice { get; }

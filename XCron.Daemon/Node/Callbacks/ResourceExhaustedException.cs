@@ -8,18 +8,19 @@ namespace XCron.Daemon.Node.Callbacks;
 /// This machine lacked something to connect, so nothing was sent to the target. This is not a failure of the task, and
 /// the attempt is repeated.
 /// </summary>
-internal sealed class ShortageException(string what, Exception? cause = null) : IOException(what, cause)
+internal sealed class ResourceExhaustedException(string what, Exception? cause = null) : IOException(what, cause)
 {
     private static readonly string NoDescriptor = RunErrors.NoDescriptor.English;
 
     /// <summary>The resource that this machine lacks, if this caused the failure before the request was sent.</summary>
-    public static ShortageException? Behind(Exception failure) => failure switch
+    public static ResourceExhaustedException? Behind(Exception failure) => failure switch
     {
-        ShortageException shortage => shortage,
+        ResourceExhaustedException shortage => shortage,
         SocketException socket => socket.SocketErrorCode switch
         {
-            SocketError.TooManyOpenSockets => new ShortageException(NoDescriptor, failure),
-            SocketError.NoBufferSpaceAvailable => new ShortageException(RunErrors.NoSocketMemory.English, failure),
+            SocketError.TooManyOpenSockets => new ResourceExhaustedException(NoDescriptor, failure),
+            SocketError.NoBufferSpaceAvailable =>
+                new ResourceExhaustedException(RunErrors.NoSocketMemory.English, failure),
 
             // A DNS lookup opens files and sockets. If it cannot, it reports that the host does not exist.
             SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData or SocketError.NoRecovery
@@ -33,7 +34,7 @@ internal sealed class ShortageException(string what, Exception? cause = null) : 
     };
 
     /// <summary>The shortage if no file descriptor is free at the moment, otherwise null.</summary>
-    public static ShortageException? OfNow(Exception? failure = null)
+    public static ResourceExhaustedException? OfNow(Exception? failure = null)
     {
         try
         {
@@ -42,7 +43,7 @@ internal sealed class ShortageException(string what, Exception? cause = null) : 
         }
         catch (SocketException none) when (none.SocketErrorCode == SocketError.TooManyOpenSockets)
         {
-            return new ShortageException(NoDescriptor, failure ?? none);
+            return new ResourceExhaustedException(NoDescriptor, failure ?? none);
         }
     }
 }

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Calendars;
 /// Monday's runs go on, a new calendar makes Tuesday a working day. The task finishes Monday, and then leaves out the
 /// times of Tuesday that Monday's runs have already used.
 /// </summary>
-internal sealed class ComingTimes
+internal sealed class UpcomingTimes
 {
     /// <summary>A max_runs that lasts longer than this counts as no limit.</summary>
     private const long HorizonMs = WorkCalendar.MaxYears * 366 * 86_400_000L;
@@ -21,7 +21,7 @@ internal sealed class ComingTimes
     // The gap is after this time and before ResumeMs. It is 0 if there is no gap.
     private readonly long _firstDayEndMs;
 
-    public ComingTimes(TaskRecord task, CalendarPlanner planner, long nowMs)
+    public UpcomingTimes(TaskRecord task, CalendarPlanner planner, long nowMs)
     {
         var spec = task.Definition.Spec;
         Task = planner.AsReplanned(task, nowMs);

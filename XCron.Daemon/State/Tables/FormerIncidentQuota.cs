@@ -8,9 +8,9 @@ namespace XCron.Daemon.State.Tables;
 /// a task that begins to fail replaces an incident that was already reported. If that is not possible, the task is only
 /// counted in one overflow incident.
 /// </summary>
-internal sealed class FormerIncidentRoom
+internal sealed class FormerIncidentQuota
 {
-    private const int MaxTasks = IncidentRoom.MaxTasks;
+    private const int MaxTasks = IncidentQuota.MaxTasks;
     private const int Half = MaxTasks / 2;
 
     private static readonly IncidentKey Overflow = new(IncidentKind.MoreFailing, Subject: 0);
@@ -22,7 +22,7 @@ internal sealed class FormerIncidentRoom
     // failing. The search is then not repeated for each of many failures.
     private (long ForNew, long ForFailing) _fullAt;
 
-    public FormerIncidentRoom(IncidentTable table, AlertDeliveries deliveries)
+    public FormerIncidentQuota(IncidentTable table, AlertDeliveries deliveries)
     {
         _table = table;
         _deliveries = deliveries;

@@ -9,7 +9,7 @@ namespace XCron.Raft.Cluster;
 /// other nodes, these may have started alone too. Until it is clear whose cluster is to remain, this node runs, but
 /// is not ready. docs/internals/raft.md has the states. Thread-safe.
 /// </summary>
-internal sealed class LoneNode(
+internal sealed class StandaloneNode(
     ClusterRules rules,
     PeerIdentity identity,
     IAdmissionMarker mark,
@@ -31,7 +31,7 @@ internal sealed class LoneNode(
     // Written by the loop, read by requests and by other nodes.
     private volatile bool _hasReplayed;
     private volatile bool _hasStayed = mark.IsSet;
-    private volatile LoneDecision? _decision;
+    private volatile StandaloneDecision? _decision;
 
     /// <summary>Completes when this node must stop, set its directory aside, and start as a new node.</summary>
     public Task Leaving => _leaving.Task;
@@ -52,8 +52,9 @@ internal sealed class LoneNode(
     /// <summary>Why this node takes no data and nobody may join it, or null.</summary>
     public string? WhyUndecided => !IsUndecided ? WhyContested : _decision switch
     {
-        LoneDecision.Split split => LoneDecision.HowToMerge(split.Hosts, options.Terms),
-        LoneDecision.Wait wait => $"this node first started alone, and waits for {string.Join(", ", wait.Hosts)} to "
+        StandaloneDecision.Split split => StandaloneDecision.HowToMerge(split.Hosts, options.Terms),
+        StandaloneDecision.Wait wait =>
+            $"this node first started alone, and waits for {string.Join(", ", wait.Hosts)} to "
             + $"form one cluster. To keep it alone, remove {options.Terms.Peers} and {options.Terms.Join}",
         _ => "this node first started alone, and is forming one cluster with the other nodes",
     };
@@ -92,19 +93,20 @@ internal sealed class LoneNode(
         var others = await Task.WhenAll(_others.Select(async host =>
             (host, await dialer.TryProbeAsync(host, raft.Self, options, time, stopping))));
         var before = WhyUndecided;
-        _decision = LoneDecision.Decide(identity.Reply(), others, mayForm: options.Join.Count == 0);
+        _decision = StandaloneDecision.Decide(identity.Reply(), others, mayForm: options.Join.Count == 0);
         switch (_decision)
         {
-            case LoneDecision.Stay:
+            case StandaloneDecision.Stay:
                 Stay();
                 trace.LoneNodeStays();
                 break;
-            case LoneDecision.Leave:
+            case StandaloneDecision.Leave:
                 _leaving.TrySetResult();
                 break;
-            case LoneDecision.Split or LoneDecision.Wait:
+            case StandaloneDecision.Split or StandaloneDecision.Wait:
                 if (WhyUndecided is { } why && why != before)
-                    trace.LoneNodeUndecided(_decision is LoneDecision.Split ? LogLevel.Error : LogLevel.Warning, why);
+                    trace.LoneNodeUndecided(
+                        _decision is StandaloneDecision.Split ? LogLevel.Error : LogLevel.Warning, why);
                 break;
             default:
                 throw new UnreachableException($"No decision: {_decision}.");

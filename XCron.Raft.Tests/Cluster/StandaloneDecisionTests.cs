@@ -13,7 +13,7 @@ namespace XCron.Raft.Tests.Cluster;
 /// -     does not answer
 /// </code>
 /// </summary>
-internal sealed class LoneDecisionTests
+internal sealed class StandaloneDecisionTests
 {
     private static readonly string[] Hosts = ["a", "b", "c"];
 
@@ -86,10 +86,10 @@ internal sealed class LoneDecisionTests
     }
 
     private static string Decide(string nodes, bool mayForm) =>
-        LoneDecision.Decide(Reply(nodes, 0)!, Others(nodes), mayForm) switch
+        StandaloneDecision.Decide(Reply(nodes, 0)!, Others(nodes), mayForm) switch
         {
-            LoneDecision.Wait wait => $"Wait {string.Join(' ', wait.Hosts)}",
-            LoneDecision.Split split => $"Split {string.Join(' ', split.Hosts)}",
+            StandaloneDecision.Wait wait => $"Wait {string.Join(' ', wait.Hosts)}",
+            StandaloneDecision.Split split => $"Split {string.Join(' ', split.Hosts)}",
             var other => other.GetType().Name,
         };
 

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace XCron.Daemon.Cli;
 
 /// <summary>Finds the command for the words of other tools, such as "ls" or "describe job NAME".</summary>
-internal static partial class CommandGuesses
+internal static partial class CommandSuggestions
 {
     private const string Tasks = "";
 

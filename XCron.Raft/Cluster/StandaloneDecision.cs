@@ -6,23 +6,23 @@ namespace XCron.Raft.Cluster;
 /// What a node does that has only ever been alone, and is now configured to belong to a cluster with others. <see
 /// cref="Decide"/> is a pure function of one round of answers.
 /// </summary>
-internal abstract record LoneDecision
+internal abstract record StandaloneDecision
 {
-    private protected LoneDecision()
+    private protected StandaloneDecision()
     {
     }
 
     /// <summary>This node's cluster is the one that the others join.</summary>
-    public sealed record Stay : LoneDecision;
+    public sealed record Stay : StandaloneDecision;
 
     /// <summary>This node has no data, so it gives up its cluster and starts again as a new node.</summary>
-    public sealed record Leave : LoneDecision;
+    public sealed record Leave : StandaloneDecision;
 
     /// <summary>It depends on these hosts, so ask again.</summary>
-    public sealed record Wait(IReadOnlyList<string> Hosts) : LoneDecision;
+    public sealed record Wait(IReadOnlyList<string> Hosts) : StandaloneDecision;
 
     /// <summary>Each of these hosts has data of its own. Only an operator can merge them.</summary>
-    public sealed record Split(IReadOnlyList<string> Hosts) : LoneDecision;
+    public sealed record Split(IReadOnlyList<string> Hosts) : StandaloneDecision;
 
     /// <summary>Says what is wrong and how to correct it.</summary>
     public static string HowToMerge(IEnumerable<string> hosts, ClusterTerms terms) =>
@@ -32,7 +32,7 @@ internal abstract record LoneDecision
     /// <param name="own">This node's own answer.</param>
     /// <param name="others">The answers of the other configured hosts; null for those that did not answer.</param>
     /// <param name="mayForm">True for a list of peers. With hosts to join, a new node cannot form a cluster.</param>
-    public static LoneDecision Decide(
+    public static StandaloneDecision Decide(
         IdentifyReply own, IReadOnlyList<(string Host, IdentifyReply? Reply)> others, bool mayForm)
     {
         // A node that has begun to join this cluster cannot join another one.

@@ -5,7 +5,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.State;
 
-internal sealed class FormerIncidentRoomTests
+internal sealed class FormerIncidentQuotaTests
 {
     private static readonly TaskRecord Failing = new()
     {
@@ -18,7 +18,7 @@ internal sealed class FormerIncidentRoomTests
         var random = new Random(seed);
         var deliveries = new AlertDeliveries();
         var table = new IncidentTable(deliveries);
-        var room = new FormerIncidentRoom(table, deliveries);
+        var room = new FormerIncidentQuota(table, deliveries);
         deliveries.Record(new RecordAlert { Address = 77, Configured = { 77 } });
         for (var task = 1UL; task < 3500; task++)
         {
@@ -42,8 +42,8 @@ internal sealed class FormerIncidentRoomTests
             var delivered = deliveries.ToAny;
             var reported = table.All.Where(one => one.IsOfTask() && one.LastNotification() <= delivered).ToList();
             var replaceable = reported.Find(static one => one.Closed != 0 || one.Final)
-                ?? (reported.Count > IncidentRoom.MaxTasks / 2 ? reported[0] : null);
-            var isFull = table.TaskCount == IncidentRoom.MaxTasks;
+                ?? (reported.Count > IncidentQuota.MaxTasks / 2 ? reported[0] : null);
+            var isFull = table.TaskCount == IncidentQuota.MaxTasks;
 
             var begun = room.Begin(KeyOf(task), Failing, nowMs: 1, wasFailing: false);
 

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace XCron.Daemon.Cli;
 
 /// <summary>Finds the right form for the options of other tools, such as --cron or -o json.</summary>
-internal static partial class OptionGuesses
+internal static partial class OptionSuggestions
 {
     private const string Schedule = "SCHEDULE";
 
@@ -101,7 +101,7 @@ internal static partial class OptionGuesses
     private static string Name(Command command, string form, string option, string? value)
     {
         var own = PublicForms.Contains(form) && PlainValue().IsMatch(value ?? "")
-            ? CommandGuesses.Quoted(ValueFor(option, value!))
+            ? CommandSuggestions.Quoted(ValueFor(option, value!))
             : null;
         if (form == "FILE" && own is not null)
             return $"the file needs no option: {HelpText.PathOf(command)} {own}";

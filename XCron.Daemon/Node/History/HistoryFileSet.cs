@@ -3,10 +3,10 @@ using XCron.Daemon.Node.Diagnostics;
 namespace XCron.Daemon.Node.History;
 
 /// <summary>
-/// Decides which file gets a piece, and when a file is sealed, set aside or deleted. Its methods block, and are for one
+/// Decides which file gets a chunk, and when a file is sealed, set aside or deleted. Its methods block, and are for one
 /// thread at a time. Any thread can read its properties.
 /// </summary>
-internal sealed class HistoryShelf(
+internal sealed class HistoryFileSet(
     IHistoryStore store, Guid cluster, HistoryOptions options, TimeProvider time, ILogger logger)
 {
     private const long DayMs = 86_400_000;
@@ -30,13 +30,13 @@ internal sealed class HistoryShelf(
 
     private readonly long _keepMs = (long)options.Keep.TotalMilliseconds;
 
-    // The files that get more pieces: the newest, and the one that a gap is being filled into.
+    // The files that get more chunks: the newest, and the one that a gap is being filled into.
     private readonly HashSet<string> _open = new(StringComparer.Ordinal);
 
     // Files that no longer count, and what to do with each when no other program holds it any more.
     private readonly Dictionary<string, Action<string>> _leaving = new(StringComparer.Ordinal);
 
-    // The file that got the latest piece, or "" if none has got one since the last Tidy.
+    // The file that got the latest chunk, or "" if none has got one since the last Tidy.
     private string _lastWritten = "";
 
     // max_bytes, or less if the disk is short of space.
@@ -52,11 +52,11 @@ internal sealed class HistoryShelf(
 
     // Volatile: written by the one thread, read by queries and status.
     private volatile Coverage _coverage = Coverage.None;
-    private volatile ShelfCondition _condition = new();
+    private volatile FileSetCondition _condition = new();
 
     public Coverage Coverage => _coverage;
 
-    public ShelfCondition Condition => _condition;
+    public FileSetCondition Condition => _condition;
 
     /// <summary>Rows that have ended before this time may be deleted.</summary>
     public long KeptSinceMs => NowMs - _keepMs;
@@ -66,8 +66,8 @@ internal sealed class HistoryShelf(
     /// <summary>A file has the rows of at most one such part of the time.</summary>
     private long PeriodMs => Math.Clamp(_keepMs / MinFiles, 1000, DayMs);
 
-    /// <summary>Writes what the files lack of a piece from the log.</summary>
-    public void Record(HistoryPiece piece)
+    /// <summary>Writes what the files lack of a chunk from the log.</summary>
+    public void Record(HistoryChunk chunk)
     {
         if (!_isLoaded)
             Tidy();
@@ -76,28 +76,28 @@ internal sealed class HistoryShelf(
         // period, are left out, so that deleted rows do not come back.
         foreach (var (gap, endMs) in FindWanted(KeptSinceMs + PeriodMs))
         {
-            if (piece.Within(gap) is { Span: var span } part)
+            if (chunk.Within(gap) is { Span: var span } part)
             {
-                // The piece has the times of the replay, but its rows are no newer than the end of the gap.
+                // The chunk has the times of the replay, but its rows are no newer than the end of the gap.
                 span = span with { SinceMs = Math.Min(span.SinceMs, endMs), UntilMs = Math.Min(span.UntilMs, endMs) };
                 Put(part with { Span = span });
             }
         }
 
-        if (piece.Within(new Gap(_coverage.Until, Position.Last)) is { } newest)
+        if (chunk.Within(new Gap(_coverage.Until, Position.Last)) is { } newest)
             Put(newest);
     }
 
-    /// <summary>Writes what the files lack of a piece from another node.</summary>
-    public void Fill(HistoryPiece piece)
+    /// <summary>Writes what the files lack of a chunk from another node.</summary>
+    public void Fill(HistoryChunk chunk)
     {
         foreach (var (gap, _) in _coverage.Gaps)
         {
-            if (piece.Within(gap) is { } part)
+            if (chunk.Within(gap) is { } part)
                 Put(part);
         }
 
-        // The next piece is wanted only if it fits.
+        // The next chunk is wanted only if it fits.
         Expire(List());
     }
 
@@ -147,7 +147,7 @@ internal sealed class HistoryShelf(
 
         Expire(listed);
 
-        // Only the newest file and the one that has just got a piece stay open. The others are sealed.
+        // Only the newest file and the one that has just got a chunk stay open. The others are sealed.
         _open.RemoveWhere(name => name != _lastWritten && name != _coverage.Files[0].Name);
         foreach (var file in _coverage.Files.Where(file => !file.IsSealed && !_open.Contains(file.Name)))
             error = Try(file.Name, () => Replace(file.Name, store.Seal(file))) ?? error;
@@ -170,17 +170,17 @@ internal sealed class HistoryShelf(
             _open.Add(name);
     }
 
-    private void Put(HistoryPiece piece)
+    private void Put(HistoryChunk chunk)
     {
-        var span = piece.Span;
+        var span = chunk.Span;
 
-        // Add the piece to a file that it touches. Otherwise it begins a new one.
+        // Add the chunk to a file that it touches. Otherwise it begins a new one.
         var earlier = _coverage.Files.FirstOrDefault(file => file.Span.Until == span.After);
         var later = _coverage.Files.FirstOrDefault(file => file.Span.After == span.Until);
         if (Array.Find([earlier, later], file => file is not null && CanTake(file, span)) is { } chosen)
         {
             _lastWritten = chosen.Name;
-            var error = Try(chosen.Name, () => Replace(chosen.Name, store.Add(chosen, piece)));
+            var error = Try(chosen.Name, () => Replace(chosen.Name, store.Add(chosen, chunk)));
             if (error is null)
                 return;
 
@@ -192,7 +192,7 @@ internal sealed class HistoryShelf(
         // the earlier files into account. They cannot be asked once they are deleted.
         var sinceMs = _coverage.Files.Where(file => file.Span.Until <= span.After)
             .Select(static file => file.Span.UntilMs).Append(span.SinceMs).Max();
-        var created = store.Create(cluster, piece with { Span = span with { SinceMs = sinceMs } });
+        var created = store.Create(cluster, chunk with { Span = span with { SinceMs = sinceMs } });
         _lastWritten = created.Name;
         Replace(created.Name, created);
         _open.Add(created.Name);
@@ -334,7 +334,7 @@ internal sealed class HistoryShelf(
 }
 
 /// <summary>What the last scan of the files has found.</summary>
-internal sealed record ShelfCondition
+internal sealed record FileSetCondition
 {
     /// <summary>Why a file cannot be opened or sealed, or null.</summary>
     public string? Error { get; init; }

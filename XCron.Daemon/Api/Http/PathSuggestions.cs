@@ -9,7 +9,7 @@ namespace XCron.Daemon.Api.Http;
 /// Names the right path for one that does not exist. It needs no key, so it uses only the list of calls and the number
 /// of the monitor port, and never the state.
 /// </summary>
-internal static partial class PathGuesses
+internal static partial class PathSuggestions
 {
     private const int MaxChars = 200;
     private const int MaxInputs = 16;

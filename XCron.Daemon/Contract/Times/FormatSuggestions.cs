@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace XCron.Daemon.Contract.Times;
 
 /// <summary>Translates a schedule in plain words, for the advice of its refusal.</summary>
-internal static partial class FormatGuesses
+internal static partial class FormatSuggestions
 {
     private const int MaxChars = 64;
 

@@ -18,7 +18,7 @@ namespace XCron.Daemon.Node.Overview;
 /// so the tasks share a key. The later times are computed for the first task, and shifted by three seconds for the
 /// second.
 /// </remarks>
-internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDisposable
+internal sealed class UpcomingRuns(ITaskReader tasks, TimeProvider time) : IDisposable
 {
     /// <summary>Runs after this time are not counted.</summary>
     private static readonly TimeSpan Ahead = TimeSpan.FromDays(8);

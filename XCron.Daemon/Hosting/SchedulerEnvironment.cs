@@ -15,7 +15,7 @@ namespace XCron.Daemon.Hosting;
 /// Everything through which a <see cref="Scheduler"/> touches the world. <see cref="SchedulerHost"/> passes the real
 /// things, and the simulation its own.
 /// </summary>
-internal sealed record Surroundings
+internal sealed record SchedulerEnvironment
 {
     public required ILocalNode Raft { get; init; }
 
