@@ -99,7 +99,9 @@ internal sealed class IndexBlock
 
     private void FindTimes()
     {
-        var (earliestMs, minMs, maxMs) = (long.MaxValue, long.MaxValue, 0L);
+        var earliestMs = long.MaxValue;
+        var minMs = long.MaxValue;
+        var maxMs = 0L;
         foreach (ref readonly var entry in _entries.AsSpan(0, Count))
         {
             earliestMs = Math.Min(earliestMs, entry.EarliestRunMs);

@@ -93,9 +93,14 @@ internal sealed class NameOrder(LocationIndex locations, FramePages pages)
     /// <summary>An exponential search, which reads few names if the result is small.</summary>
     private int CountFewBefore(ReadOnlySpan<TaskId> sorted, ReadOnlySpan<byte> name, TaskId id)
     {
-        var (low, end) = (0, 0);
+        var low = 0;
+        var end = 0;
         while (end < sorted.Length && Compare(NameOf(sorted[end]), sorted[end], name, id) < 0)
-            (low, end) = (end + 1, 16 * (end + 1));
+        {
+            low = end + 1;
+            end = 16 * low;
+        }
+
         return low + CountBefore(sorted[low..Math.Min(end, sorted.Length)], name, id);
     }
 

@@ -15,7 +15,8 @@ internal readonly record struct ScanKeys(long EarliestRunMs, TaskTraits Traits, 
 
     public static ScanKeys Of(TaskRecord task) => new(
         TaskFrame.EarliestRunOf(task),
-        TraitsOf(task.Definition, task.Phase, task.NextDelayMs, mayHaveFailed: task.FailCount > 0 || !task.Runs.IsEmpty),
+        TraitsOf(
+            task.Definition, task.Phase, task.NextDelayMs, mayHaveFailed: task.FailCount > 0 || !task.Runs.IsEmpty),
         HashOfQueue(task.Queue?.Name));
 
     /// <summary>0 for the default queue. Two queues can have the same hash, and it differs between processes.</summary>

@@ -54,7 +54,8 @@ internal sealed class TaskKinds(TaskShard[] shards, int maxKinds)
     private void Group(Span<IndexEntry> entries, FramePages pages, in ScanFilter filter, AlikeTasks found)
     {
         // The neighbor of a task is usually in the same group.
-        var (lastKind, last) = (Unique, default(AlikeGroup));
+        var lastKind = Unique;
+        var last = default(AlikeGroup);
         foreach (ref var entry in entries)
         {
             if (!entry.Passes(filter))
