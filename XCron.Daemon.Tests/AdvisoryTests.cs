@@ -10,7 +10,7 @@ internal sealed class AdvisoryTests
     {
         var start = new ProcessStartInfo("dotnet", "msbuild Directory.Build.props -getProperty:WarningsNotAsErrors")
         {
-            WorkingDirectory = DocumentsTests.Root,
+            WorkingDirectory = Repository.Root,
             RedirectStandardOutput = true,
             Environment = { ["CI"] = "true", ["FailOnAdvisories"] = null },
         };

@@ -7,14 +7,13 @@ using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Manual;
 using XCron.Proto.Tasks;
+using static XCron.Daemon.Tests.Repository;
 
 namespace XCron.Daemon.Tests;
 
 /// <summary>The documents are complete, and what a reader follows in them leads somewhere.</summary>
 internal sealed partial class DocumentsTests
 {
-    public static readonly string Root = FindRoot();
-
     private static readonly string[] Documents =
     [
         .. Directory.EnumerateFiles(Root, "*.md", new EnumerationOptions { RecurseSubdirectories = true })
@@ -163,13 +162,6 @@ internal sealed partial class DocumentsTests
         Assert.That(rules, Is.Not.Empty.And.All.Matches<string>(Read(document).Contains));
     }
 
-    /// <summary>The C# files and projects in these folders, or in all.</summary>
-    public static IEnumerable<string> Sources(params string[] folders) => folders.DefaultIfEmpty("")
-        .SelectMany(static folder =>
-            Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs*", SearchOption.AllDirectories))
-        .Where(static file => !Path.GetRelativePath(Root, file).Split(Path.DirectorySeparatorChar).Any(IsNoSource))
-        .Select(File.ReadAllText);
-
     private static IEnumerable<string> WrittenPages() =>
         Documents.Where(static page => page.Split('/') is ["docs", not ("zh" or "internals" or "reference"), _]);
 
@@ -177,10 +169,6 @@ internal sealed partial class DocumentsTests
 
     private static string Read(string document) =>
         File.ReadAllText(Path.Combine(Root, document)).ReplaceLineEndings("\n");
-
-    /// <summary>Folders that hold what was built or what a running server wrote.</summary>
-    private static bool IsNoSource(string folder) =>
-        folder is "artifacts" or "bin" or "obj" or "node_modules" || folder is ['.', ..];
 
     private static IEnumerable<string> Targets(string prose) => Link().Matches(prose)
         .Select(static link => link.Groups["target"].Value)
@@ -206,14 +194,6 @@ internal sealed partial class DocumentsTests
     /// <summary>A document without its blocks of code.</summary>
     private static string Prose(string file) =>
         CodeBlock().Replace(Read(Path.GetRelativePath(Root, file)), "");
-
-    private static string FindRoot()
-    {
-        var folder = new DirectoryInfo(TestContext.CurrentContext.TestDirectory);
-        while (!File.Exists(Path.Combine(folder.FullName, "Directory.Build.props")))
-            folder = folder.Parent ?? throw new DirectoryNotFoundException("No repository root above the tests.");
-        return folder.FullName;
-    }
 
     [GeneratedRegex(@"\[(?<text>[^\]]*)\]\((?<target>[^)\s]+)\)|(src|srcset)=\x22(?<target>[^\x22]+)")]
     private static partial Regex Link();

@@ -6,7 +6,7 @@ internal sealed class KubernetesManifestTests
     [Test]
     public void Every_key_of_the_secret_is_a_file_and_the_configuration_is_required()
     {
-        var manifest = File.ReadAllText(Path.Combine(DocumentsTests.Root, "deploy/kubernetes/xcron.yaml"));
+        var manifest = File.ReadAllText(Path.Combine(Repository.Root, "deploy/kubernetes/xcron.yaml"));
 
         Assert.That(manifest, Does.Contain("mountPath: /etc/xcron,").And.Not.Match("items:|subPath:"));
         Assert.That(manifest, Does.Match(@"name: XCRON_CONF\s+value: /etc/xcron/xcron\.toml"));

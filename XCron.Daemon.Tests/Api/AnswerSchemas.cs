@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tests.Manual;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -17,8 +17,8 @@ internal sealed partial class ExactOpenApiTests
     [Test]
     public void Every_request_of_the_manual_is_valid()
     {
-        var pages = Directory.GetFiles(Path.Join(DocumentsTests.Root, "docs"), "*.md", SearchOption.AllDirectories)
-            .Concat(Directory.GetFiles(DocumentsTests.Root, "README*.md"));
+        var pages = Directory.GetFiles(Path.Join(Repository.Root, "docs"), "*.md", SearchOption.AllDirectories)
+            .Concat(Directory.GetFiles(Repository.Root, "README*.md"));
         var requests = pages.SelectMany(static page => Request().Matches(
             ShellVariable().Replace(File.ReadAllText(page), "1900000000"))).ToArray();
 

@@ -21,7 +21,7 @@ internal sealed class WordsTests
     [Test]
     public void The_manual_explains_each_word()
     {
-        var concepts = File.ReadAllText(Path.Combine(DocumentsTests.Root, "docs", "start", "concepts.md"));
+        var concepts = File.ReadAllText(Path.Combine(Repository.Root, "docs", "start", "concepts.md"));
 
         foreach (var status in (string[])[.. Statuses, .. TaskWords.States, "unsettled"])
             Assert.That(concepts, Does.Contain($"**{Words.OfStatus(status)}**"));
@@ -42,7 +42,7 @@ internal sealed class WordsTests
 
     private static string ConsoleWord(string group, string key)
     {
-        var file = Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", "texts", "english.js");
+        var file = Path.Combine(Repository.Root, "XCron.Daemon", "WebConsole", "texts", "english.js");
         return Regex.Match(File.ReadAllText(file), $@"\n  {group}: {{[^}}]*?\b{key}: '([^']*)'").Groups[1].Value;
     }
 }

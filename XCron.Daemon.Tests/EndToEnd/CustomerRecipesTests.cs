@@ -44,7 +44,7 @@ internal sealed class CustomerRecipesTests : DaemonFixture
     [Test]
     public void The_forms_for_late_days_are_those_that_the_example_tests()
     {
-        var forms = File.ReadLines(Path.Combine(DocumentsTests.Root, Customers))
+        var forms = File.ReadLines(Path.Combine(Repository.Root, Customers))
             .Where(static line => line.Contains("or the last day |", StringComparison.Ordinal))
             .Select(static line => $"{line.Substring("| the ".Length, 2)}: \"{line.Split('`')[1]}\"")
             .ToArray();
@@ -83,7 +83,7 @@ internal sealed class CustomerRecipesTests : DaemonFixture
         string[] arguments = ["-c", commands, "bash", .. Capabilities.Without(DaemonProcess.ThisVersion)];
         var start = new ProcessStartInfo("bash", arguments)
         {
-            WorkingDirectory = DocumentsTests.Root,
+            WorkingDirectory = Repository.Root,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             Environment = { ["FOLDER"] = folder.FullName },

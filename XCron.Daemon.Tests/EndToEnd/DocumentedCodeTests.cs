@@ -297,12 +297,12 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     }
 
     internal static IEnumerable<string> Blocks(string document, string language) =>
-        Block().Matches(File.ReadAllText(Path.Combine(DocumentsTests.Root, document)).ReplaceLineEndings("\n"))
+        Block().Matches(File.ReadAllText(Path.Combine(Repository.Root, document)).ReplaceLineEndings("\n"))
             .Where(match => match.Groups["language"].Value == language)
             .Select(static match => match.Groups["code"].Value);
 
     internal static string Example(string file) =>
-        File.ReadAllText(Path.Combine(DocumentsTests.Root, "docs", "examples", file)).ReplaceLineEndings("\n");
+        File.ReadAllText(Path.Combine(Repository.Root, "docs", "examples", file)).ReplaceLineEndings("\n");
 
     private Process Start(string program, params string[] arguments)
     {

@@ -24,7 +24,7 @@ internal sealed partial class DocumentedOutputTests : DaemonFixture
     {
         _url = (await Daemons.StartOneAsync(["--default_timezone", "UTC"])).HttpAddress;
         Receiver.Answer = static call => call.Path == "/fail" ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK;
-        var text = await File.ReadAllTextAsync(Path.Combine(DocumentsTests.Root, document));
+        var text = await File.ReadAllTextAsync(Path.Combine(Repository.Root, document));
         var steps = Step().Matches(text.ReplaceLineEndings("\n"));
 
         foreach (Match step in steps)

@@ -80,7 +80,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         const never = found.data!.data.last_run?.status === "succeeded";
         """;
 
-    private static readonly string Tools = Path.Combine(DocumentsTests.Root, "artifacts", "tools");
+    private static readonly string Tools = Path.Combine(Repository.Root, "artifacts", "tools");
 
     private string _folder = null!;
     private string _document = null!;
@@ -123,7 +123,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
     [Test]
     public async Task A_client_by_NSwag_with_the_command_of_the_guide_works_and_has_no_numbered_types()
     {
-        var guide = await File.ReadAllTextAsync(Path.Combine(DocumentsTests.Root, "docs", "guides", "api.md"));
+        var guide = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "guides", "api.md"));
         var arguments = Regex.Match(guide, "^nswag ([^`]+)", RegexOptions.Multiline).Groups[1].Value;
         await RunAsync(Tool("nswag"), arguments.Split([' ', '\\', '\n'], StringSplitOptions.RemoveEmptyEntries));
         await File.WriteAllTextAsync(Path.Combine(_folder, "shop.csproj"), CSharpProject);

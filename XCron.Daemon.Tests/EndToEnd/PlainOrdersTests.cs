@@ -190,7 +190,7 @@ internal sealed class PlainOrdersTests(string framework) : DaemonFixture
         var start = framework == "flask"
             ? new ProcessStartInfo("/usr/bin/python3", ["docs/examples/flask/orders.py"])
             : new ProcessStartInfo("npm", ["start", "--silent", "--prefix", "artifacts/express"]);
-        start.WorkingDirectory = DocumentsTests.Root;
+        start.WorkingDirectory = Repository.Root;
         start.Environment["PORT"] = $"{_ports[0]}";
         start.Environment["XCRON_NODES"] = $"{firstNode ?? $"http://127.0.0.1:{_ports[1]}"} {_node.HttpAddress}";
         start.Environment["PAY_SECONDS"] = $"{paySeconds}";

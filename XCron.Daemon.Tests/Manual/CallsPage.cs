@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Manual;
 

@@ -57,7 +57,7 @@ internal sealed partial class Language(bool isChinese)
         Latin().Replace(text, static part => MarkdownPage.Plain(part.Value));
 
     private static Dictionary<string, string> ReadTranslations() =>
-        File.ReadLines(Path.Combine(DocumentsTests.Root, "XCron.Daemon.Tests", "Manual", "chinese.txt"))
+        File.ReadLines(Path.Combine(Repository.Root, "XCron.Daemon.Tests", "Manual", "chinese.txt"))
             .Where(static line => line != "").Chunk(2).ToDictionary(static pair => pair[0], static pair => pair[1]);
 
     [GeneratedRegex(@"(?<=\.) ")]

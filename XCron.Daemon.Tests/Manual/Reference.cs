@@ -11,8 +11,7 @@ namespace XCron.Daemon.Tests.Manual;
 /// <summary>Writes the pages in docs/reference from the tables that the program itself uses.</summary>
 internal static partial class Reference
 {
-    public const string Usage = "usage: reference";
-    public const string HowToWrite = "dotnet run --project XCron.Daemon.Tests -- reference";
+    public const string HowToWrite = "dotnet run --project XCron.Daemon.Tests/Manual";
 
     private const string Duration = "[duration](../guides/api.md#durations)";
     private const string AnyDuration = "duration such as \"5s\"";
@@ -46,10 +45,10 @@ internal static partial class Reference
                 $"Translate these in Manual/chinese.txt:\n{string.Join('\n', language.Missing)}");
     }
 
-    public static void WriteAll()
+    public static void Main()
     {
         foreach (var path in Pages)
-            File.WriteAllText(Path.Combine(DocumentsTests.Root, path), TextOf(path));
+            File.WriteAllText(Path.Combine(Repository.Root, path), TextOf(path));
     }
 
     /// <summary>
@@ -57,7 +56,7 @@ internal static partial class Reference
     /// after their first value. So they are read from the sources.
     /// </summary>
     public static IEnumerable<(string Name, string Meaning)> Metrics() =>
-        from source in DocumentsTests.Sources("XCron.Daemon", "XCron.Raft")
+        from source in Repository.Sources("XCron.Daemon", "XCron.Raft")
         from metric in Instrument().Matches(source)
         let maker = metric.Groups["maker"].Value
         let unit = (metric.Groups["unit"].Value, maker) switch

@@ -19,12 +19,12 @@ internal sealed class NodePeer : IAsyncDisposable
     /// <summary>Returns when it listens.</summary>
     public static async Task<NodePeer> StartAsync(string script, params string[] arguments)
     {
-        var folder = Path.Join(DocumentsTests.Root, "artifacts", "peers");
+        var folder = Path.Join(Repository.Root, "artifacts", "peers");
         if (!Directory.Exists(Path.Join(folder, "node_modules")))
             Assert.Ignore($"{folder} has no packages; .ci/release installs them (install_peers)");
 
         // A module finds its imports only beside the packages.
-        var source = await File.ReadAllTextAsync(Path.Join(DocumentsTests.Root, "XCron.Daemon.Tests", "Peers", script));
+        var source = await File.ReadAllTextAsync(Path.Join(Repository.Root, "XCron.Daemon.Tests", "Peers", script));
         var peer = new NodePeer(Process.Start(
             new ProcessStartInfo("node", ["--input-type=module", "--eval", source, "--", script, .. arguments])
             {

@@ -111,7 +111,7 @@ internal sealed partial class MarkedSecretsTests
 
     private static Dictionary<string, string[]> ReadTable(string page)
     {
-        var table = Table().Match(File.ReadAllText(Path.Combine(DocumentsTests.Root, page))).Groups["rows"].Value;
+        var table = Table().Match(File.ReadAllText(Path.Combine(Repository.Root, page))).Groups["rows"].Value;
         return table.TrimEnd().Split('\n').Select(static row => row.Split('|', StringSplitOptions.TrimEntries))
             .ToDictionary(
                 static cells => cells[1],

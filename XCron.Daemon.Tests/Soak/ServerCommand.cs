@@ -12,10 +12,7 @@ internal sealed record ServerCommand(string Program, string? First, string[] Pee
         if (named is not null)
             return File.Exists(named) ? Path.GetFullPath(named) : null;
 
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "Directory.Build.props")))
-            folder = folder.Parent;
-        var path = folder is null ? null : Path.Combine(folder.FullName, "xcron_server");
+        var path = Path.Combine(Repository.Root, "xcron_server");
         return File.Exists(path) ? path : null;
     }
 

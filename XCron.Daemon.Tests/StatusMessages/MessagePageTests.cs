@@ -199,7 +199,7 @@ internal sealed class MessagePageTests
         }
 
         var generated = Path.Combine(AppContext.BaseDirectory, "messages.txt");
-        var kept = Path.Combine(DocumentsTests.Root, "XCron.Daemon.Tests", "StatusMessages", "messages.txt");
+        var kept = Path.Combine(Repository.Root, "XCron.Daemon.Tests", "StatusMessages", "messages.txt");
         await File.WriteAllTextAsync(generated, page.ToString());
         Assert.That(
             (await File.ReadAllTextAsync(kept)).ReplaceLineEndings("\n"), Is.EqualTo(page.ToString()),

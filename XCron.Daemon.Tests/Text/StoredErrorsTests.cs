@@ -14,7 +14,7 @@ internal sealed partial class StoredErrorsTests
     public void No_error_is_reworded_without_its_translation()
     {
         var files = Directory.EnumerateFiles(
-            Path.Combine(DocumentsTests.Root, "XCron.Daemon"), "*.cs", SearchOption.AllDirectories);
+            Path.Combine(Repository.Root, "XCron.Daemon"), "*.cs", SearchOption.AllDirectories);
         var code = JoinedLiterals().Replace(
             string.Concat(files.Where(static file => !file.EndsWith("StoredErrors.cs")).Select(File.ReadAllText)), "");
 

@@ -15,7 +15,7 @@ internal static class RecordCommand
 
     private const string Far = LastingWork.Far;
 
-    public static readonly string Folder = Path.Combine(DocumentsTests.Root, "XCron.Daemon.Tests", "Fixtures");
+    public static readonly string Folder = Path.Combine(Repository.Root, "XCron.Daemon.Tests", "Fixtures");
 
     /// <param name="name">The end of the files' names. Null: the number of this version.</param>
     public static async Task RunAsync(string? name)

@@ -39,7 +39,7 @@ internal sealed class ReleaseTests
     [TestCase("docs/zh/start/quick-start.md", "xcron:xcron-spring:([^`]+)")]
     public async Task A_file_that_repeats_the_version_has_that_of_the_server(string file, string pattern)
     {
-        var text = await File.ReadAllTextAsync(Path.Combine(DocumentsTests.Root, file));
+        var text = await File.ReadAllTextAsync(Path.Combine(Repository.Root, file));
 
         var versions = Regex.Matches(text, pattern, RegexOptions.Multiline)
             .Select(static found => found.Groups[1].Value);

@@ -17,7 +17,7 @@ internal sealed class AnswerTypesTests
         """;
 
     private static readonly string FilePath =
-        Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", "core", "answers.d.ts");
+        Path.Combine(Repository.Root, "XCron.Daemon", "WebConsole", "core", "answers.d.ts");
 
     [Test]
     public async Task The_types_of_the_console_are_those_of_the_api()

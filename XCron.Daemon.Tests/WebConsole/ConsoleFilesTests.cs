@@ -196,7 +196,7 @@ internal sealed partial class ConsoleFilesTests
     }
 
     private static string[] SourceOf(string name) =>
-        File.ReadAllLines(Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", name));
+        File.ReadAllLines(Path.Combine(Repository.Root, "XCron.Daemon", "WebConsole", name));
 
     private static string BodyOf(HttpContext answer) =>
         Encoding.UTF8.GetString(((MemoryStream)answer.Response.Body).ToArray());

@@ -39,7 +39,7 @@ internal sealed partial class ManualLinkTests
     public void Nothing_that_a_guide_installs_or_writes_is_embedded() => Assert.That(
         Embedded, Has.None.Matches(@"/(node_modules|\.?venv|bin|obj|__pycache__)/|\.db|package-lock"));
 
-    private static string Read(string path) => File.ReadAllText(DocumentsTests.Root + path);
+    private static string Read(string path) => File.ReadAllText(Repository.Root + path);
 
     [GeneratedRegex(@"\[[^\]]*\]\((?<target>[^)\s]+)\)")]
     private static partial Regex Link();

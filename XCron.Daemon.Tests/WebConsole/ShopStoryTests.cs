@@ -33,7 +33,7 @@ internal sealed partial class ShopStoryTests
         ];
         _demo = Process.Start(new ProcessStartInfo("dotnet", arguments)
         {
-            WorkingDirectory = DocumentsTests.Root,
+            WorkingDirectory = Repository.Root,
             RedirectStandardOutput = true,
         })!;
         var line = await _demo.StandardOutput.ReadLineAsync().WaitAsync(2 * Eventually.Limit, TimeProvider.System);

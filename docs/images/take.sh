@@ -30,5 +30,4 @@ cat > "$work/fontconfig/fonts.conf" << 'END'
   <alias binding="strong"><family>sans-serif</family><prefer><family>Inter</family></prefer></alias>
 </fontconfig>
 END
-XDG_CONFIG_HOME="$work" \
-  dotnet $programs/XCron.Daemon.Tests/debug/XCron.Daemon.Tests.dll screenshots http://localhost:8000 docs/images
+XDG_CONFIG_HOME="$work" dotnet $programs/XCron.Tools/debug/XCron.Tools.dll screenshots http://localhost:8000 docs/images

@@ -132,7 +132,7 @@ internal sealed partial class RestoreAdviceTests : IDisposable
 
     /// <summary>The commands of "Moving to a new cluster".</summary>
     internal static IEnumerable<string> MoveSteps() =>
-        from line in File.ReadLines(Path.Combine(DocumentsTests.Root, "docs/operate/backup.md"))
+        from line in File.ReadLines(Path.Combine(Repository.Root, "docs/operate/backup.md"))
         where line.Contains("--url http://old") || line.Contains("--url http://new")
         select line.Trim();
 

@@ -7,7 +7,7 @@ internal sealed class ConfigurationTextTests
     [Test]
     public void The_file_at_the_root_has_every_key_with_its_default_and_a_comment()
     {
-        var shipped = File.ReadAllText(Path.Combine(DocumentsTests.Root, "xcron.toml")).ReplaceLineEndings("\n");
+        var shipped = File.ReadAllText(Path.Combine(Repository.Root, "xcron.toml")).ReplaceLineEndings("\n");
 
         Assert.That(
             shipped,

@@ -12,7 +12,7 @@ internal static class Recording
     /// </summary>
     public const string Cluster = "cluster-0.1.0.zip";
 
-    public static string PathOf(string zip) => Path.Combine(DocumentsTests.Root, "XCron.Daemon.Tests", "Fixtures", zip);
+    public static string PathOf(string zip) => Path.Combine(Repository.Root, "XCron.Daemon.Tests", "Fixtures", zip);
 
     /// <summary>The files in a folder of a recording, by their names.</summary>
     public static Dictionary<string, byte[]> Read(string zip, string folder = "")

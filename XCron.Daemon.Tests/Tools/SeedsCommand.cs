@@ -1,9 +1,10 @@
 using System.Globalization;
+using XCron.Daemon.Tests.Simulation;
 
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
-/// <c>dotnet run -c Release --project XCron.Daemon.Tests -- gateways 1 200</c> judges the random stories of 200 seeds.
+/// <c>gateways 1 200</c> judges the random stories of 200 seeds.
 /// </summary>
 internal static class SeedsCommand
 {

@@ -1,30 +1,12 @@
-using System.Runtime.CompilerServices;
-using XCron.Daemon.State.Machine;
-using XCron.Daemon.Tests.Fuzzing;
-using XCron.Daemon.Tests.Manual;
-using XCron.Daemon.Tests.Simulation;
-using XCron.Daemon.Tests.Simulation.AlertDays;
 using XCron.Daemon.Tests.Simulation.Crowds;
 using XCron.Daemon.Tests.Simulation.Gateways;
-using XCron.Daemon.Tests.Soak;
 using XCron.Daemon.Tests.Upgrades;
-using XCron.Daemon.Tests.WebConsole;
 
-[assembly: XCron.Raft.Tests.ShortFailures]
+namespace XCron.Daemon.Tests.Tools;
 
-// Classes run side by side, on more threads than there are processors, because tests of real processes mostly wait.
-[assembly: Parallelizable(ParallelScope.Fixtures)]
-[assembly: LevelOfParallelism(4)]
-
-namespace XCron.Daemon.Tests;
-
-/// <summary>The tests' own commands, which run for longer than a test may.</summary>
+/// <summary>Commands that use the parts of the tests, and run for longer than a test may.</summary>
 internal static class Program
 {
-    /// <summary>Runs before any test or command.</summary>
-    [ModuleInitializer]
-    public static void CheckInvariants() => StateInvariants.AreChecked = true;
-
     public static async Task<int> Main(string[] args)
     {
         switch (args)
@@ -43,9 +25,6 @@ internal static class Program
                 return await command.RunAsync();
             case ["screenshots", var address, var folder]:
                 return await ScreenshotCommand.RunAsync(address, folder);
-            case ["reference"]:
-                Reference.WriteAll();
-                return 0;
             case ["record"] or ["record", _]:
                 await RecordCommand.RunAsync(args.ElementAtOrDefault(1));
                 return 0;
@@ -62,7 +41,6 @@ internal static class Program
                 await Console.Error.WriteLineAsync(SeedsCommand.Usage);
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
-                await Console.Error.WriteLineAsync(Reference.Usage);
                 await Console.Error.WriteLineAsync(RecordCommand.Usage);
                 await Console.Error.WriteLineAsync(RecordLogsCommand.Usage);
                 await Console.Error.WriteLineAsync(UpgradeCommand.Usage);

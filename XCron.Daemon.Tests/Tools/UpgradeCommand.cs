@@ -2,8 +2,9 @@ using System.Net.Sockets;
 using System.Text.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Daemon.Tests.Upgrades;
 
-namespace XCron.Daemon.Tests.Upgrades;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// A rolling upgrade from a released build to this one, with real processes, while tasks are created and called.

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Daemon.Tests.Upgrades;
 
-namespace XCron.Daemon.Tests.Upgrades;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Orders with retry.for whose shop is down during an upgrade. Some have failed, some have not had their turn, and

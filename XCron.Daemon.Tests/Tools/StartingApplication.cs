@@ -1,8 +1,9 @@
 using System.Net.Sockets;
 using System.Text.Json;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Daemon.Tests.Upgrades;
 
-namespace XCron.Daemon.Tests.Upgrades;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// An application that starts again and again during an upgrade, and each time sends the same apply and the same

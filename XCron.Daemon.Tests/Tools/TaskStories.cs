@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>All tasks of a soak by their keys. Thread-safe.</summary>
 internal sealed class TaskStories

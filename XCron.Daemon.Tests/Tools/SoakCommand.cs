@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Three built servers on loopback under creates, deletes and queries, while nodes are killed, paused, ended, cut off,

@@ -8,8 +8,9 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// The service that is called. A callback's body says how it is to be answered: after how long, and how many attempts

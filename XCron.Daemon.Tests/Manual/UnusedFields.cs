@@ -1,8 +1,8 @@
-namespace XCron.Daemon.Tests.Api;
+namespace XCron.Daemon.Tests.Manual;
 
 /// <summary>
 /// Several calls share the record of their response, and each fills only a part of it. The reference leaves out the
-/// other fields, and <see cref="AnswerSchemas"/> fails a test whose response has one.
+/// other fields, and <c>AnswerSchemas</c> fails a test whose response has one.
 /// </summary>
 internal static class UnusedFields
 {

@@ -1,6 +1,7 @@
 using System.Globalization;
+using XCron.Daemon.Tests.Fuzzing;
 
-namespace XCron.Daemon.Tests.Fuzzing;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>Fuzzes the parsers with one seed after another, until the time is over or each has failed.</summary>
 internal sealed record FuzzCommand(int Seconds, int From, string? Only)

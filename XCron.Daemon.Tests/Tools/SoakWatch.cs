@@ -1,4 +1,6 @@
-namespace XCron.Daemon.Tests.Soak;
+using XCron.Daemon.Tests.Soak;
+
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Looks on while the soak runs: asks for each task that should be over until it is recorded as completed, notes when

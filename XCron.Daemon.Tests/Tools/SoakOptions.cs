@@ -1,6 +1,7 @@
 using System.Globalization;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>What the soak command was asked for.</summary>
 internal sealed record SoakOptions

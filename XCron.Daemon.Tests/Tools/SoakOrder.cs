@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Tasks in order that last for the whole soak, their service, and an operator who pauses them. Some times fail for

@@ -3,8 +3,9 @@ using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Watched tasks with a follower each, and their operators. An operator creates a task, pauses it, changes it in one

@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using XCron.Daemon.Tests.Simulation;
 
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
-/// <c>dotnet run -c Release --project XCron.Daemon.Tests -- simulate --seeds 1000 --from 1</c> runs as many simulated
-/// clusters of schedulers as asked, on all cores, and fails if one of them breaks a promise; <c>--history FILE</c>
-/// writes what happened in the last good one, and in each one that failed to FILE.SEED.
+/// <c>simulate --seeds 1000 --from 1</c> runs as many simulated clusters of schedulers as asked, on all cores, and
+/// fails if one of them breaks a promise; <c>--history FILE</c> writes what happened in the last good one, and in each
+/// one that failed to FILE.SEED.
 /// </summary>
 internal sealed class SimulateCommand
 {

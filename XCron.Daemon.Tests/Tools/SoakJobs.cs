@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Chains of long jobs, and their workers: some are slow, die, lose their response, or report late, twice and out of

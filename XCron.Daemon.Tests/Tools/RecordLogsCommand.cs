@@ -6,10 +6,11 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.State;
+using XCron.Daemon.Tests.Upgrades;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Tests.Upgrades;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Makes random logs, and records what the state machine of a release makes of them. Some logs come from calls of the

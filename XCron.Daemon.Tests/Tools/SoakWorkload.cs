@@ -1,6 +1,7 @@
 using System.Globalization;
+using XCron.Daemon.Tests.Soak;
 
-namespace XCron.Daemon.Tests.Soak;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Clients: create at the rate asked for, delete some (also close to the due time), query some, each by a random node.

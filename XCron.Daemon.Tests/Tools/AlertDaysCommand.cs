@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
+using XCron.Daemon.Tests.Simulation.AlertDays;
 
-namespace XCron.Daemon.Tests.Simulation.AlertDays;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
-/// <c>dotnet run -c Release --project XCron.Daemon.Tests -- alert-days --seeds 200</c> judges the alerts of random
-/// days. <c>--story</c> prints what happened. <c>--alerts FILE</c> writes the alerts, and <c>--compare FILE</c> lists
-/// those of such a file that are now gone or late. <c>--with FILE</c> compares with a second file, and runs no day.
+/// <c>alert-days --seeds 200</c> judges the alerts of random days. <c>--story</c> prints what happened. <c>--alerts
+/// FILE</c> writes the alerts, and <c>--compare FILE</c> lists those of such a file that are now gone or late.
+/// <c>--with FILE</c> compares with a second file, and runs no day.
 /// </summary>
 internal sealed class AlertDaysCommand
 {

@@ -1,6 +1,7 @@
 using Microsoft.Playwright;
+using XCron.Daemon.Tests.WebConsole;
 
-namespace XCron.Daemon.Tests.WebConsole;
+namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Takes the pictures of the console that the documents show, of a running server. docs/images/take.sh starts one with
