@@ -8,7 +8,7 @@ namespace bench.Harness;
 /// </summary>
 internal static class Figures
 {
-    public const string FileVariable = "XCRON_BENCH_FIGURES";
+    public const string FileVariable = "BENCH_FIGURES";
 
     /// <param name="name">Unique within the benchmark, and the same for each build.</param>
     public static void Note(string name, double value, Unit unit)
