@@ -1,6 +1,6 @@
 namespace XCron.Daemon.Tests.Fuzzing;
 
-/// <summary>One seed for each parser. <see cref="FuzzCommand"/> runs more.</summary>
+/// <summary>One seed for each parser. <c>FuzzCommand</c> runs more.</summary>
 [Category("Slow")]
 internal sealed class FuzzTests
 {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using XCron.Daemon.Tests.Simulation;
 
 namespace XCron.Daemon.Tests.Tools;
 

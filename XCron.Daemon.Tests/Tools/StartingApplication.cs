@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json;
 using XCron.Daemon.Tests.EndToEnd;
-using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.Tools;
 

@@ -4,7 +4,7 @@ namespace XCron.Daemon.Tests.Simulation.AlertDays;
 [Category("Slow")]
 internal sealed class AlertDaysTests
 {
-    /// <summary>To read a day that fails, use <see cref="AlertDaysCommand"/> with --story.</summary>
+    /// <summary>To read a day that fails, use <c>AlertDaysCommand</c> with --story.</summary>
     [TestCase(1, 12)]
     [TestCase(13, 88, Category = "Release")]
     public void The_alerts_of_random_days_keep_the_rules(int from, int seeds)

@@ -130,7 +130,7 @@ internal sealed class GatewayTests
         Assert.That(waited.Max(static work => work.StartMs), Is.LessThan(DownMs + (4 * MinuteMs)));
     }
 
-    /// <summary>For more seeds, use <see cref="SeedsCommand"/>.</summary>
+    /// <summary>For more seeds, use <c>SeedsCommand</c>.</summary>
     [TestCase(1, 8)]
     [TestCase(9, 92, Category = "Release")]
     public void Random_stories_meet_the_expectations(int from, int seeds) =>
