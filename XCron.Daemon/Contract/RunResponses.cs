@@ -207,7 +207,7 @@ internal sealed record TaskTime : IExplained
     [Description("Whether later runs wait for this one, now or when they are due.")]
     public bool Blocks { get; init; }
 
-    [Description("Whether it is not done by its deadline.")]
+    [Description("Whether it has not succeeded within its done_within.")]
     public bool Outstanding { get; init; }
 
     [Description("The id of the run, once it has one.")]

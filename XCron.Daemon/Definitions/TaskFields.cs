@@ -134,7 +134,8 @@ internal static class TaskFields
 
     public static readonly SecondsField Deadline = new("deadline", DeadlineMsFieldNumber, 100, 365 * DayMs)
     {
-        Doc = "A run is skipped if it cannot start within this time. By default no run is skipped.",
+        Doc = "A run is skipped if it cannot start within this time. By default no run is skipped. No retry starts "
+            + "after it either, unless retry has max_attempts, min_backoff or max_backoff.",
     };
 
     public static readonly SecondsField Jitter = new("jitter", JitterMsFieldNumber, 0, 3600 * SecondMs)

@@ -32,9 +32,9 @@ internal static class CallRemarks
             + "timezone, its must_report and a day_off of skip. prune never deletes queues or calendars. A task that "
             + "has finished stays in its set, so no apply starts it again. A dry run needs only the role read.",
         "runTask" =>
-            "It also works on a paused or finished task. Without scheduled_time, again and plan, each call is another "
-            + "run with a new id. While a run waits for its retry, such a call is refused unless it has extra or a "
-            + "body. A run with its own body replaces no other run, and keeps that body for its retries.",
+            "It also works on a paused or finished task. By default, each call starts another run with a new id. To "
+            + "make the call idempotent, send one of the fields scheduled_time, again or plan. While a run waits for "
+            + "its retry, a call without them is refused unless it has extra or a body. A run with its own body replaces no other run, and keeps that body for its retries.",
         "retryRun" =>
             "The run gets its retries anew, with the present definition of its task. A run that waits for a retry "
             + "gets that attempt now. Nothing is sent if the run has succeeded. A dismissed or forgotten run is sent "
