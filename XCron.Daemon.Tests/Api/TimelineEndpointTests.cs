@@ -82,9 +82,10 @@ internal sealed class TimelineEndpointTests
     [Category("Slow")]
     public async Task Very_many_tasks_are_counted_in_several_calls_and_until_then_it_says_so()
     {
+        // Periodic tasks must be read. One-time tasks are counted by the index, all in the first call.
         const int Tasks = 3000;
         for (var i = 0; i < Tasks; i++)
-            await _running.CreateAsync("", when: "\"type\":2,\"format\":\"+1h\"");
+            await _running.CreateAsync("", when: "\"type\":1,\"format\":\"0 9 * * *\",\"timezone\":\"UTC\"");
         Host.Time.StepMs = 60;
 
         var (first, isFirstComplete) = await DueAsync();
