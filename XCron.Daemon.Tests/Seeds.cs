@@ -1,6 +1,6 @@
 namespace XCron.Daemon.Tests;
 
-/// <summary>The fixed seeds of a slow test. .ci/run takes the first quarter, and .ci/release the others.</summary>
+/// <summary>The fixed seeds of a slow test. All but the first quarter are left to ".ci/release seeds".</summary>
 internal static class Seeds
 {
     public static IEnumerable<TestCaseData> UpTo(int last) => Enumerable.Range(1, last).Select(seed =>
