@@ -15,7 +15,8 @@ internal static class CallRemarks
         "updateTask" =>
             "null resets a field to its default, so let your JSON library leave out the fields that you have not set. "
             + "To rename a task, send its id and the new name. A new schedule applies from now on. A new URL, headers, "
-            + "timeout or retry settings apply from the next attempt, but a run that has started keeps its body.",
+            + "timeout or retry settings apply from the next attempt. So does the new body of a one-time task, but a "
+            + "periodic run that has started keeps its body.",
         "deleteTask" => "It is refused if the task has followers, or if a worker may have one of its long jobs.",
         "pauseTask" =>
             "Retries wait, but an attempt in progress goes on. A later pause or resume replaces until.",

@@ -177,8 +177,8 @@ internal static class Settings
 
     public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
         "callback.default_retry_for", ApiSettings.UsualRetryFor, ValueKinds.SecondsOrZero(1, 2_592_000),
-        "The retry.for of new one-time tasks without retry: xcron keeps trying for so long, and spares a service that "
-        + "is down. 0 means 24 hours too.");
+        "The retry.for of new one-time tasks without retry: xcron keeps trying for so long, and throttles retries to "
+        + "a service that is down. 0 means 24 hours too.");
 
     public static readonly TypedKey<bool> HandOver = Add("callback.hand_over", true, ValueKinds.Flag(),
         "Whether this node gives its work to others if it cannot reach a service that they reach.");
