@@ -35,7 +35,8 @@ internal static class CallRemarks
         "runTask" =>
             "It also works on a paused or finished task. By default, each call starts another run with a new id. To "
             + "make the call idempotent, send one of the fields scheduled_time, again or plan. While a run waits for "
-            + "its retry, a call without them is refused unless it has extra or a body. A run with its own body replaces no other run, and keeps that body for its retries.",
+            + "its retry, a call without them is refused unless it has extra or a body. A run with its own body "
+            + "replaces no other run, and keeps that body for its retries.",
         "retryRun" =>
             "The run gets its retries anew, with the present definition of its task. A run that waits for a retry "
             + "gets that attempt now. Nothing is sent if the run has succeeded. A dismissed or forgotten run is sent "
