@@ -227,9 +227,11 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
                 verdict.Wrong(task, $"has the run {id} twice", step.AtMs);
         }
 
-        // Only "again" and the followers of failures give a time a second id.
+        // Only "again" and the followers of failures give a time a second id. A bulk call has "again" in a batch.
         var known = RunsOf(before).ToList();
         var mayRepeat = step.Command.Run is { Again.Length: > 0 }
+            || step.Command.Batch?.Steps.Any(item => item.Run is { Again.Length: > 0 } run
+                && run.TaskId == task.Id.Value) == true
             || task.Definition.Format.Split(' ') is ["@after", _, _];
         foreach (var run in runs.Except(known).Where(run => !mayRepeat && step.Command.Retry is null
             && known.Exists(other => other.ScheduledMs == run.ScheduledMs)))
