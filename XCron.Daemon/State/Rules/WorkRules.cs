@@ -103,7 +103,10 @@ internal static class WorkRules
             ? run
             : run with { Work = Work.None, ProgressMillionths = 0, DecidingAttempt = null };
 
-    /// <summary>The attempt that gave the run its work, or null. The history keeps it, so its texts are cut.</summary>
+    /// <summary>
+    /// The attempt that gave the run its work, or null. The history keeps it, so its texts are cut. It may have only
+    /// the fields of a DecidingAttemptMessage, or no node could read the snapshot that contains it.
+    /// </summary>
     private static FinishedRun? DeciderOf(OpenRun run)
     {
         var attempt = run.DecidingAttempt ?? run.LastAttempt;
@@ -114,6 +117,8 @@ internal static class WorkRules
         {
             Answer = RunEnding.Cut(attempt.Answer, RunEnding.MaxErrorCharacters),
             Message = RunEnding.Cut(attempt.Message, RunEnding.MaxErrorCharacters),
+            EndMs = attempt.AttemptEndMs,
+            WaitedMs = 0,
             Secrets = ByteString.Empty,
             AfterRun = "",
             Log = "",
