@@ -3,8 +3,8 @@ using XCron.Daemon.Contract;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// The groups of one count, which go on from shard to shard. The time is cut into steps. The tasks of a group are of
-/// one <see cref="TaskKind"/>, and are due in the same step. Not thread-safe.
+/// Collects the groups for one count, across all shards. It divides time into steps. The tasks of a group have the same
+/// <see cref="TaskKind"/>, and are due in the same step. Not thread-safe.
 /// </summary>
 /// <param name="fromMs">Where one of the steps begins.</param>
 /// <param name="stepMs">The length of each step.</param>

@@ -56,7 +56,7 @@ internal sealed class NameOrder(LocationIndex locations, FramePages pages)
         named = named[..CountFewBefore(named, range.End.Span, default)];
     }
 
-    /// <summary>The name that comes after so many others of the range, or null.</summary>
+    /// <summary>Skips the given number of names in the range, and returns the next one, or null.</summary>
     public byte[]? FindName(in NameRange range, int skipped)
     {
         Find(range, out _, out var named);

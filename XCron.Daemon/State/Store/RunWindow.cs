@@ -1,8 +1,8 @@
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// The part of the order of next runs in which a page of a listing lies. The order is by time and then by id. So a scan
-/// skips the tasks of other pages by their index entries, even if a million of them have the same time.
+/// The bounds of one page in a listing that is sorted by next run, and then by id. A scan compares index entries with
+/// these bounds, and so skips the tasks of other pages, even if a million of them have the same time.
 /// </summary>
 /// <param name="isNewestFirst">Whether the highest id comes first among equal times.</param>
 internal sealed class RunWindow(bool isNewestFirst = false)

@@ -84,8 +84,8 @@ internal sealed class TaskStore
         names is not null && _shards[shard.Value].TryFindNamed(after, filter, names.Value, ids);
 
     /// <summary>
-    /// The name that comes after so many others of the range in one shard, or null. About 256 times as many tasks come
-    /// before that name in all shards.
+    /// Skips the given number of names of the range in one shard, and returns the next one, or null. In all shards,
+    /// about 256 times as many tasks come before that name.
     /// </summary>
     public byte[]? FindName(NameRange names, int skipped) => _shards[0].FindName(names, skipped);
 

@@ -46,8 +46,8 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     public NameRange? Names { get; set; }
 
     /// <summary>
-    /// For a count: gets the index entry of a task, and returns true if it has counted the task by that. The scan then
-    /// leaves the task out. It is called under the lock of a shard, and only if the reader shows its index.
+    /// Lets the caller count a task from its index entry alone. If it returns true, the scan skips that task. The scan
+    /// calls it under the lock of a shard, and only if the reader exposes its index.
     /// </summary>
     public Predicate<IndexEntry>? TryCount { get; init; }
 

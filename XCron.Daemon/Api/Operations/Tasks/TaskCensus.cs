@@ -15,10 +15,10 @@ internal sealed class TaskCensus(ITaskReader tasks, TimeProvider time, TaskFilte
     /// <summary>Longer than it takes to count a shard.</summary>
     private const long SoonMs = 2000;
 
-    /// <summary>Reading a task costs as much as grouping so many.</summary>
+    /// <summary>How many tasks can be grouped in the time that it takes to read one.</summary>
     private const int GroupedPerRead = 50;
 
-    /// <param name="count">For how many tasks this one stands. It has the due time of the earliest of them.</param>
+    /// <param name="count">How many tasks this one represents. It has the earliest of their due times.</param>
     public delegate void Counter(in TaskFrame task, int count);
 
     /// <summary>For a count that needs more of a task, such as its queue.</summary>
