@@ -19,6 +19,9 @@ internal sealed class DecidingAttemptTests
         {
             Sequence = 1, ScheduledMs = 1000, Attempt = 1, Status = RunStatus.Failed, Work = Work.Unknown,
             StartMs = 1000, EndMs = 25_000, WaitedMs = 22_000,
+
+            // A backup can give a last attempt any field of a run.
+            Missed = 2, MissedUntilMs = 2000, IsUrlChanged = true, Flags = RunFlags.Extra, HasHungUp = true,
         };
         var reopened = new OpenRun
         {

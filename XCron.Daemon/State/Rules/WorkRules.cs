@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
@@ -113,17 +112,23 @@ internal static class WorkRules
         if (run.Work == Work.NotStarted || attempt is null)
             return null;
 
-        return attempt with
+        return new FinishedRun
         {
+            Sequence = attempt.Sequence,
+            ScheduledMs = attempt.ScheduledMs,
+            Attempt = attempt.Attempt,
+            Status = attempt.Status,
+            HttpStatus = attempt.HttpStatus,
+            Error = attempt.Error,
+            StartMs = attempt.StartMs,
+            EndMs = attempt.AttemptEndMs,
+            NodeId = attempt.NodeId,
             Answer = RunEnding.Cut(attempt.Answer, RunEnding.MaxErrorCharacters),
             Message = RunEnding.Cut(attempt.Message, RunEnding.MaxErrorCharacters),
-            EndMs = attempt.AttemptEndMs,
-            WaitedMs = 0,
-            Secrets = ByteString.Empty,
-            AfterRun = "",
-            Log = "",
-            HasHungUp = false,
-            DecidingAttempt = null,
+            Work = attempt.Work,
+            ProgressMillionths = attempt.ProgressMillionths,
+            Address = attempt.Address,
+            Worker = attempt.Worker,
         };
     }
 }
