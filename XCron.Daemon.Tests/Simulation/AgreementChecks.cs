@@ -8,7 +8,8 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class AgreementChecks(History history, List<RepairModel> models, DebtVerdict verdict)
 {
     private readonly ILookup<string, RepairModel> _models = models.ToLookup(static model => model.Task.Name);
-    private readonly Dictionary<RepairModel, long> _advisedMs = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<RepairModel, (long TimeMs, long AtMs)> _advised =
+        new(ReferenceEqualityComparer.Instance);
 
     public void Check(IReadOnlyList<AlertCall> alerts)
     {
@@ -59,7 +60,7 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
             : model.Runs.GetValueOrDefault(RunId.Parse(advice.RunId)!.Value.Sequence);
         if (model.Settled.TryGetValue(timeMs, out var settled))
             verdict.Wrong(model.Task, $"has an alert that advises a settled time ({settled}): {advice}", atMs);
-        _advisedMs[model] = timeMs;
+        _advised[model] = (timeMs, atMs);
         verdict.Count("advised");
     }
 
@@ -115,13 +116,26 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
         if (model.Task.Older.Count != 0 || survey.Unsettled.Data.GetProperty("runs").GetArrayLength() == 1000)
             yield break;
 
-        if (_advisedMs.GetValueOrDefault(model) is not 0 and var timeMs
+        if (_advised.GetValueOrDefault(model) is (not 0 and var timeMs, var advisedMs)
+            && !HasNewSchedule(survey.Name.Split('/')[0], advisedMs, survey.Unsettled.EndedMs)
             && !unsettled.Exists(row => row.TimeMs == timeMs && row.Repair is "retry" or "make_up"))
             yield return $"has an alert that advises {timeMs}, which its list does not offer";
         foreach (var row in failed.Append(next).Except(unsettled).Where(static row => row != default))
             yield return $"offers {row}, which is not among its unsettled times";
         foreach (var owedMs in model.Task.Owed.Except(unsettled.Select(static row => row.TimeMs)))
             yield return $"owes {owedMs}, which is not among its unsettled times";
+    }
+
+    /// <summary>A follower has the schedule of its chain's first task. A new one can outdate an advice.</summary>
+    private bool HasNewSchedule(string name, long fromMs, long toMs)
+    {
+        return ScheduleAt(fromMs) != ScheduleAt(toMs);
+
+        (string?, string?) ScheduleAt(long atMs)
+        {
+            var definition = _models[name].LastOrDefault(model => model.AtMs <= atMs)?.Task.Definition;
+            return (definition?.Format, definition?.Timezone);
+        }
     }
 
     private IEnumerable<string> WrongsOfStatus(Survey survey, RepairModel model)

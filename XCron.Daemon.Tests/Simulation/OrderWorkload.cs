@@ -46,6 +46,8 @@ internal sealed class OrderWorkload(SimulationPlan plan, SimulationWorld world)
     /// <summary>Ends all pauses, and waits until the tasks in order seem to have no time left of the faults.</summary>
     public void CatchUp(SimulationTurns turns)
     {
+        // Each timeout doubles a run's wait, so no time would be enough for a service that goes on hanging at random.
+        world.Target.Hangs = false;
         Ask("setQueue", Queue(isPaused: false));
         do
         {

@@ -26,6 +26,9 @@ internal sealed class SimulatedTarget(SimulationWorld world)
     /// <summary>The hosts that refuse half of all connections, at random.</summary>
     public HashSet<string> Erratic { get; } = [];
 
+    /// <summary>Whether the hosts "silent" leave half of all requests without a response.</summary>
+    public bool Hangs { get; set; } = true;
+
     /// <summary>How the host "shop" responds: the status, 0 for none ever, and how long it takes.</summary>
     public Func<TargetCall, (int Status, int DelayMs)> Shop { get; set; } = static _ => (200, 1);
 
@@ -150,7 +153,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
             "flaky" => (random.Next(3) == 0 ? 500 : 204, quickMs),
             "failing" => (500, quickMs),
             "slow" => (200, random.Next(500, 8000)),
-            "silent" => random.Next(2) == 0 ? (0, 0) : (200, quickMs),
+            "silent" => random.Next(2) == 0 && Hangs ? (0, 0) : (200, quickMs),
             "busy" => (attempt == 1 && random.Next(2) == 0 ? 429 : 200, quickMs),
             "gone" => (random.Next(12) == 0 ? 410 : 200, quickMs),
             "moved" => (random.Next(4) == 0 ? 302 : 200, quickMs),
