@@ -65,8 +65,9 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
     {
         if (timeMs > toMs + MarginMs || step.WatchAt(toMs) is not { } watch || timeMs <= watch.LatestMs)
             return null;
-        var spec = step.DefinitionsIn(history.IsWrongTime(timeMs) ? watch.AtMs : timeMs - MarginMs, toMs + MarginMs);
-        var withinMs = spec.Max(static one => one.DoneWithinMs);
+        var definitions =
+            step.DefinitionsIn(history.IsWrongTime(timeMs) ? watch.AtMs : timeMs - MarginMs, toMs + MarginMs);
+        var withinMs = definitions.Max(static one => one.DoneWithinMs);
         if (step.Predecessor is not { } before)
         {
             return !step.DueTimes.TryGetValue(timeMs, out var time) ? null
@@ -79,8 +80,8 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
         if (before.Confirmed.Find(run => run.TimeMs == timeMs && run.HeardMs < toMs) is not { } success)
             return null;
         var saidMs = before.Successes.Where(one => one.TimeMs == timeMs).Min(static one => one.SaidMs);
-        var latest = spec.Count(static one => one.OnlyLatest);
-        var hasPaid = latest == spec.Count
+        var latest = definitions.Count(static one => one.OnlyLatest);
+        var hasPaid = latest == definitions.Count
             ? !before.Successes.Exists(one => one.TimeMs > timeMs && one.SaidMs <= success.HeardMs)
             : latest == 0 && FindDebt(before, timeMs, saidMs, success.HeardMs) is { } paid
                 && (paid.SinceMs <= saidMs || before.Predecessor is null);
@@ -90,7 +91,7 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
 
         // After a late success, the follower gets the whole time again.
         var endMs = success.EndMs + MarginMs;
-        var wasInTime = latest == 0 && endMs < timeMs + spec.Min(static one => one.DoneWithinMs)
+        var wasInTime = latest == 0 && endMs < timeMs + definitions.Min(static one => one.DoneWithinMs)
             && !history.IsWrongTime(success.EndMs);
         var deadlineMs = (wasInTime ? timeMs : Math.Max(timeMs, endMs)) + withinMs;
         return new(saidMs, Math.Max(deadlineMs, success.HeardMs - quiet.GraceMs));

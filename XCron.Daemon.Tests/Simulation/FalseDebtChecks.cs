@@ -37,8 +37,9 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
             return "it was not watched";
 
         // A new done_within applies to all times that are not outstanding yet.
-        var spec = task.DefinitionsIn(isWrong ? 0 : run.DeadlineMs - MarginMs, audit.AnsweredMs + MarginMs);
-        return spec.Exists(one => time.Ms + one.DoneWithinMs == run.DeadlineMs)
+        var definitions =
+            task.DefinitionsIn(isWrong ? 0 : run.DeadlineMs - MarginMs, audit.AnsweredMs + MarginMs);
+        return definitions.Exists(one => time.Ms + one.DoneWithinMs == run.DeadlineMs)
             ? null
             : $"its deadline is {run.DeadlineMs}";
     }
@@ -47,7 +48,7 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
     private static bool MayHaveDismissed(WatchedTask step, long timeMs, Audit audit) =>
         step.Dismissals.Exists(one => one.AtMs <= audit.AnsweredMs && one.Command.Dismiss is var dismissal
             && (dismissal.ScheduledMs == timeMs || timeMs <= dismissal.UntilMs
-                || step.DefinitionsIn(one.AtMs, one.AtMs).Exists(static spec => spec.OnlyLatest)));
+                || step.DefinitionsIn(one.AtMs, one.AtMs).Exists(static then => then.OnlyLatest)));
 
     /// <summary>
     /// A task that has forgotten a time owes it again after a wrong clock, or if its predecessor repeats the time.
