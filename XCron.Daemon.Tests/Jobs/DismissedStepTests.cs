@@ -86,6 +86,28 @@ internal sealed class DismissedStepTests
         Assert.That(world.Calls, Has.Count.EqualTo(4));
     }
 
+    [TestCase(ClusterVersions.Newest, ExpectedResult = "a b b")]
+    [TestCase(ClusterVersion.V011, ExpectedResult = "a b b c d")]
+    public async Task<string> A_step_done_by_hand_is_not_sent_when_the_step_before_succeeds(ClusterVersion version)
+    {
+        using var world = await ChainAsync(version);
+        await world.PassHoursAsync(1);
+        await CallAsync(world, "dismissRun", "b", FirstDay);
+        await CallAsync(world, "dismissRun", "c", $"{FirstDay}, \"followers\": \"dismiss\"");
+        world.Respond = JobWorld.Always(HttpStatusCode.OK);
+
+        var plan = await CallAsync(world, "retryRun", "b", $"{FirstDay}, \"dry_run\": true");
+        await CallAsync(world, "retryRun", "b", FirstDay);
+        await world.PassHoursAsync(2);
+
+        Assert.That(await world.FindingsAsync(), Is.Empty);
+        Assert.That(
+            $"{plan}".Contains("These steps can follow b: c", StringComparison.Ordinal),
+            Is.EqualTo(world.Calls.Any(static one => one.Task == "c")),
+            $"{plan}");
+        return string.Join(' ', world.Calls.Select(static one => one.Task));
+    }
+
     [Test]
     public async Task In_a_log_from_before_0_11_the_next_step_owes_nothing()
     {

@@ -76,6 +76,14 @@ internal static class FollowerRules
         return timeMs >= spec.StartAtMs && (endMs == 0 || timeMs <= endMs);
     }
 
+    /// <summary>
+    /// Whether a person has dismissed a time that had already reached the follower, and so may have done its work. A
+    /// time that was dismissed in advance is still in the ledger.
+    /// </summary>
+    public static bool HasDismissed(TaskRecord follower, long timeMs, ClusterVersion version) =>
+        version.Has(Rule.DismissedStepsStayUnsent)
+        && follower.Settled?.IsDismissed(timeMs) == true && follower.Ledger?.Dismisses(timeMs) != true;
+
     /// <summary>Finishes a follower that has reached its end_at or max_runs. Otherwise returns null.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs)
     {
@@ -99,7 +107,8 @@ internal static class FollowerRules
         var view = TaskRunsView.WithoutFailureLog(follower);
         var hasHadTime = HasHad(view, ended.ScheduledMs);
         var kind = KindOfRun(view, after, ended, hasHadTime);
-        if (kind == RunKind.None)
+        var isFirstAfterSuccess = kind == RunKind.First && after.When == AfterWhen.Succeeds;
+        if (kind == RunKind.None || (isFirstAfterSuccess && HasDismissed(follower, ended.ScheduledMs, version)))
             return null;
         if (follower.Skips(ended.ScheduledMs))
             return Skip(follower, ended, RunEnding.WhySkipped(SkipReason.Dismissed, count: 1));

@@ -4,6 +4,7 @@ using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Views;
@@ -113,7 +114,7 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
             _effects.Add(effect);
     }
 
-    /// <summary>A follower of successes runs once for each time, so it is left out if it has had these times.</summary>
+    /// <summary>A follower of successes is left out if it has had or dismissed these times.</summary>
     private string[] NextStepsOf(TaskRecord task, IReadOnlyList<TimeView> times)
     {
         if (!task.Definition.IsManual && times.All(static time => time.HasOwnBody))
@@ -123,6 +124,7 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
             .Take(MaxNamedSteps).Select(DebtWarnings.NameOf)];
 
         bool MayFollow(TaskRecord step) => step.Definition.After!.When != AfterWhen.Succeeds
-            || !times.All(time => new RecordRunsView(step).Remembers(time.ScheduledMs));
+            || !times.All(time => new RecordRunsView(step).Remembers(time.ScheduledMs)
+                || FollowerRules.HasDismissed(step, time.ScheduledMs, state.Tasks.Version));
     }
 }
