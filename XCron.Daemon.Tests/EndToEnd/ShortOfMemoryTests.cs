@@ -63,11 +63,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
                 """))));
         }
 
-        using var client = new HttpClient();
-        var metrics = await client.GetStringAsync(new Uri($"http://127.0.0.1:{node.Ports.Monitor}/metrics"));
-        var line = metrics.Split('\n')
-            .Single(static line => line.StartsWith("xcron_task_memory_used", StringComparison.Ordinal));
-        var used = double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
+        var used = await UsedBytesAsync(node);
         Assert.That(answers.Select(static answer => answer.GetProperty("code").GetInt32()), Is.All.Zero);
         Assert.That($"{answers[^1]}", Does.Contain("memory for tasks is short"));
         Assert.That(used, Is.InRange(Limit * 0.8, Limit * 1.2), "the whole messages would take twice the limit");
@@ -194,9 +190,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
         await Receiver.WaitForAsync(created);
 
-        // "tasks use 123 bytes of memory"
-        var usedBytes = long.Parse((await CreateAsync(node, "+1s")).Refusal!.Split(' ')[2], provider: null);
-        Assert.That(usedBytes, Is.LessThan(limitBytes * 2L));
+        Assert.That(await UsedBytesAsync(node), Is.LessThan(limitBytes * 2L));
     }
 
     [Test]
@@ -221,7 +215,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         // No retry comes during the test, so the count only grows, however slowly a busy machine sends.
         for (var running = 10_000; running <= 40_000; running += 10_000)
             await Eventually.HoldsAsync(async () => await CountAsync(node, "running") > running, () => node.Output);
-        Assert.That(created, Is.GreaterThan(150_000));
+        Assert.That(created, Is.GreaterThan(110_000), "each counts for about 460 bytes, with the room for its retry");
         Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
     }
 
@@ -338,6 +332,15 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
             ? first.GetProperty("message").GetString()
             : null;
         return (BatchTasks - refused.Length, refusal);
+    }
+
+    private static async Task<double> UsedBytesAsync(DaemonProcess node)
+    {
+        using var client = new HttpClient();
+        var metrics = await client.GetStringAsync(new Uri($"http://127.0.0.1:{node.Ports.Monitor}/metrics"));
+        var line = metrics.Split('\n')
+            .Single(static line => line.StartsWith("xcron_task_memory_used", StringComparison.Ordinal));
+        return double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }
 
     private static async Task<long> CountAsync(DaemonProcess node, string state)
