@@ -206,6 +206,14 @@ internal sealed class ProceduresTests : MachinesFixture
         string[] secret = hasSecret ? ["--peer.shared_secret", "a long random text"] : [];
         foreach (var machine in all)
             StartWith(machine, data: null, OptionsOf(machine), old.Program);
+
+        // Without a secret, a cluster takes in only the nodes that an admin adds.
+        if (!hasSecret)
+        {
+            await UntilClusterAsync(A, B, C);
+            await AddNodeAsync(A, D);
+        }
+
         await UntilClusterAsync(all);
 
         foreach (var machine in all)
