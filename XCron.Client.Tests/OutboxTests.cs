@@ -75,6 +75,7 @@ internal sealed class OutboxTests(string kind)
     [TestCase("0.9.0")]
     [TestCase("0.10.0")]
     [TestCase("0.11.0")]
+    [TestCase("0.12.0")]
     public async Task The_rows_that_a_release_has_left_are_sent_and_its_table_takes_new_ones(string release)
     {
         await using var old = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
