@@ -88,6 +88,11 @@ internal sealed class ReverseProxyTests : DaemonFixture
     }
 
     /// <summary>Takes a whole server, or only its locations.</summary>
-    private static Task<ReverseProxy> StartNginxAsync(string settings, DaemonProcess node) => ReverseProxy.StartAsync(
-        "nginx", settings.Contains("listen") ? settings : $"server {{ listen 8080; {settings} }}", node);
+    private static Task<ReverseProxy> StartNginxAsync(string settings, DaemonProcess node)
+    {
+        // A node without keys refuses a proxy that hides its client.
+        const string Server = "listen 8080; proxy_set_header X-Forwarded-For $remote_addr;";
+        return ReverseProxy.StartAsync(
+            "nginx", settings.Contains("listen") ? settings : $"server {{ {Server} {settings} }}", node);
+    }
 }
