@@ -238,8 +238,12 @@ internal sealed class OrderWorkload(SimulationPlan plan, SimulationWorld world)
 
     private DebtView? Find(string name) => world.Witness.Debts!.Find(name);
 
-    private void ChangeAll(string action, Action? next = null) => _client.AskOnce(
-        "changeTasks", 0, $$"""{"action":"{{action}}","name_prefix":"{{OrderedChain.AllPrefix}}"}""", next);
+    private void ChangeAll(string action, Action? next = null)
+    {
+        var pauses = action == "resume" ? ",\"all_pauses\":true" : "";
+        var body = $$"""{"action":"{{action}}","name_prefix":"{{OrderedChain.AllPrefix}}"{{pauses}}}""";
+        _client.AskOnce("changeTasks", 0, body, next);
+    }
 
     private void Ask(string call, string body) => _client.Ask(call, 0, body, static _ => { });
 
