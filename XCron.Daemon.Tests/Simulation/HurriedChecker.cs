@@ -48,17 +48,22 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
 
     private IEnumerable<string> PaidTwice() =>
         from call in history.Calls
-        where call.IsOk && call.Story is Night or Month or Settle && !IsExtraAfterSuccess(call)
+        where call.IsOk && call.Story is Night or Month or Settle && !IsExtra(call)
         group call by (call.Story, Period: PeriodOf(call.Story, call.ScheduledMs)) into calls
         let runs = calls.DistinctBy(static call => call.Run).ToList()
         where runs.Count > 1 && !history.Operations.Exists(call => Excuses(call, runs))
         select $"{NameOf(calls.Key.Story)} of {calls.Key.Period} is paid twice: {string.Join("; ", runs)}";
 
-    /// <summary>A slow call of runTask can arrive when the night is done. It then asks for a second run.</summary>
-    private bool IsExtraAfterSuccess(TargetCall call)
+    /// <summary>
+    /// A slow call of runTask can arrive when the night is done. Or the node's clock is behind, so that the night is
+    /// not due yet. The call then asks for a second run.
+    /// </summary>
+    private bool IsExtra(TargetCall call)
     {
         if (call.Story != Settle || call.ScheduledMs % HourMs == 0)
             return false;
+        if (call.ScheduledMs % DayMs < HurriedNights.Hour * HourMs)
+            return true;
         var firstMs = history.Calls.Find(one => one.Story == Settle && one.Run == call.Run)!.StartMs;
         return history.Calls.Exists(one => one is { Story: Settle, IsOk: true } && one.StartMs < firstMs
             && PeriodOf(Settle, one.ScheduledMs) == PeriodOf(Settle, call.ScheduledMs));

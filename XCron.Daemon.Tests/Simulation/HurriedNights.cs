@@ -10,8 +10,9 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <param name="restore">Restores some backup.</param>
 internal sealed partial class HurriedNights(SimulationWorld world, HurriedShop shop, Action restore)
 {
+    public const int Hour = 14;
+
     private const long MinuteMs = HourMs / 60;
-    private const int Hour = 14;
 
     private readonly SimulatedClient _client = new(world);
 
