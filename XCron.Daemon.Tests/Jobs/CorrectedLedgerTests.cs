@@ -139,6 +139,28 @@ internal sealed class CorrectedLedgerTests : IDisposable
         Assert.That(await world.OutstandingAsync(), Is.EqualTo("job 120 skipped, job 360 skipped"));
     }
 
+    /// <summary>The schedule changes at 12:00. Then the clock goes back an hour, or first ahead to the night.</summary>
+    [TestCase("0 9 * * *", "0 18 * * *", 12, ExpectedResult = "9")]
+    [TestCase("0 9 * * *", "0 18 * * *", 23, ExpectedResult = "9")]
+    [TestCase("0 10,20 * * *", "0 13,22 * * *", 12, ExpectedResult = "10 22")]
+    [TestCase("0 10,20 * * *", "0 13,22 * * *", 21, ExpectedResult = "10 22")]
+    public async Task<string> A_clock_that_is_set_back_gives_no_further_run_to_the_day_of_a_new_hour(
+        string before, string after, int shownHour)
+    {
+        await _world.CreateAsync("job", before, DayWorld.Watched);
+        await _world.PassHoursAsync(4);
+        await _world.OnJobAsync("updateTask", $"\"format\": \"{after}\"");
+        _world.Clock.Set(DayWorld.On(0, shownHour) * 1000);
+        await _world.PassAsync(1);
+
+        await CorrectAsync(_world, DayWorld.On(0, 11) * 1000);
+        await _world.PassHoursAsync(12);
+
+        Assert.That(await _world.OutstandingAsync(), Is.Empty);
+        return string.Join(
+            ' ', _world.Calls.Select(static call => (long.Parse(call.Time, provider: null) - DayWorld.On(0)) / 3600));
+    }
+
     private Task JumpAsync()
     {
         _world.Clock.Set(JobWorld.StartMs + 600_000);
@@ -147,10 +169,10 @@ internal sealed class CorrectedLedgerTests : IDisposable
 
     private Task CorrectAsync() => CorrectAsync(_world);
 
-    private static async Task CorrectAsync(JobWorld world)
+    private static async Task CorrectAsync(JobWorld world, long toMs = JobWorld.StartMs + 1000)
     {
         var aheadMs = world.Clock.NowMs;
-        world.Clock.Set(JobWorld.StartMs + 1000);
+        world.Clock.Set(toMs);
         var rewind = new DueRewind(
             world.Tasks, world.Proposer, static () => true, world.Self, world.Clock, NullLogger.Instance);
         rewind.ClockSetBack(aheadMs);

@@ -25,6 +25,9 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
     /// </summary>
     private const int ComparedRuns = 400;
 
+    /// <summary>A task that runs more often than hourly does not count its runs by the day.</summary>
+    private const int MaxRunsOfDay = 25;
+
     public TaskRunsView View => view;
 
     private SettledTimes Settled => view.Task.Settled!;
@@ -68,6 +71,21 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
     public static BusinessDays Of(TaskRecord task, IEnumerable<TaskRecord> chain, IFailedRuns failures, Zone? zone) =>
         new(new TaskRunsView(task with { Settled = SettledRules.Of(task, chain) }, failures), zone);
 
+    /// <summary>The due times of a day. Empty if there are more than <see cref="MaxRunsOfDay"/>.</summary>
+    public static List<long> TimesOf(DateOnly day, DueTimes due, Zone zone)
+    {
+        List<long> times = [];
+        var timeMs = due.NextAfter(zone.StartOf(day) - 1);
+        for (; timeMs != 0 && timeMs <= zone.EndOf(day); timeMs = due.NextAfter(timeMs))
+        {
+            if (times.Count == MaxRunsOfDay)
+                return [];
+            times.Add(timeMs);
+        }
+
+        return times;
+    }
+
     /// <summary>
     /// The time of the run that this time's day has had, is owed or has next. Null if there is none. If the task knows
     /// the given time itself, that time is the result.
@@ -87,6 +105,23 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
             .Append(view.Task.QueuedDueMs).Append(view.Task.NextDueMs)
             .Where(otherMs => firstMs <= otherMs && otherMs <= lastMs && IsOfCron(otherMs))
             .Select(static otherMs => (long?)otherMs).FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Whether a due time is left out because its day has had that run by an earlier schedule. For example, Monday has
+    /// run at 06:00, and the task has then moved to 18:00. This also holds for a task that runs several times a day.
+    /// </summary>
+    public bool HasRunAtFormerHour(long dueMs, DueTimes due)
+    {
+        if (zone is null || view.At(dueMs) is not { Debt: null, Skip: null })
+            return false;
+
+        var times = TimesOf(zone.DateOf(dueMs), due, zone);
+        var (firstMs, lastMs) = DayOf(dueMs);
+        var used = Settled.Between(firstMs, lastMs)
+            .Union(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
+            .Count(timeMs => timeMs < dueMs || !times.Contains(timeMs));
+        return times.Contains(dueMs) && used > times.IndexOf(dueMs);
     }
 
     /// <summary>Whether the day may have had a run that the task no longer knows.</summary>

@@ -27,9 +27,6 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </remarks>
 internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRecord record, long nowMs)
 {
-    /// <summary>A task that runs more often than hourly does not count its runs by the day.</summary>
-    private const int MaxRunsOfDay = 25;
-
     /// <summary>If two expressions have the same days for so many runs, they count as having them for ever.</summary>
     private const int ComparedRuns = 400;
 
@@ -63,21 +60,6 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         var (nextMs, delayMs) = due.NextRunAfter(nowMs);
         var plan = CalendarPlanner.Of(task, calendars)?.Use(task.Plan!, due.Latest(task.NextDueMs, nowMs));
         return task with { NextDueMs = nextMs, NextDelayMs = (int)delayMs, Plan = plan };
-    }
-
-    /// <summary>The due times of a day. Empty if there are more than <see cref="MaxRunsOfDay"/>.</summary>
-    private static List<long> TimesOf(DateOnly day, DueTimes due, Zone zone)
-    {
-        List<long> times = [];
-        var timeMs = due.NextAfter(zone.StartOf(day) - 1);
-        for (; timeMs != 0 && timeMs <= zone.EndOf(day); timeMs = due.NextAfter(timeMs))
-        {
-            if (times.Count == MaxRunsOfDay)
-                return [];
-            times.Add(timeMs);
-        }
-
-        return times;
     }
 
     private ApiError? Correct(UpdateTask update)
@@ -149,8 +131,8 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
             return null;
 
         var today = zone.DateOf(nowMs);
-        var oldTimes = TimesOf(today, oldDue, zone);
-        var newTimes = TimesOf(today, due, zone);
+        var oldTimes = BusinessDays.TimesOf(today, oldDue, zone);
+        var newTimes = BusinessDays.TimesOf(today, due, zone);
         var isOverdue = Math.Min(oldTask.NextDueMs, update.NextDueMs) < zone.StartOf(today);
         if (oldTimes.Count == 0 || newTimes.Count == 0 || isOverdue)
             return null;
