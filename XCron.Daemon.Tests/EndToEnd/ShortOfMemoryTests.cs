@@ -65,8 +65,10 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
         var used = await UsedBytesAsync(node);
         Assert.That(answers.Select(static answer => answer.GetProperty("code").GetInt32()), Is.All.Zero);
-        Assert.That($"{answers[^1]}", Does.Contain("memory for tasks is short"));
-        Assert.That(used, Is.InRange(Limit * 0.8, Limit * 1.2), "the whole messages would take twice the limit");
+
+        // Messages are cut from 80% on. A cut one needs less than its task has reserved, so the use stays around 80%.
+        Assert.That(answers.Select(static answer => $"{answer}"), Has.Some.Contains("memory for tasks is short"));
+        Assert.That(used, Is.InRange(Limit * 0.7, Limit * 1.2), "the whole messages would take twice the limit");
     }
 
     [Test]
