@@ -339,7 +339,9 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Retries, dismissals and runs by hand can be the steps of a batch that is not atomic.</summary>
     public static Rule RepairsInBatches => new(ClusterVersion.V012);
 
-    /// <summary>A follower does not send a time that it has owed and dismissed, if its predecessor succeeds later.
+    /// <summary>
+    /// A step of a chain is not sent after a person has dismissed it, even if the step before it is retried and
+    /// succeeds.
     /// </summary>
     public static Rule DismissedStepsStayUnsent => new(ClusterVersion.V012);
 }

@@ -76,13 +76,9 @@ internal static class FollowerRules
         return timeMs >= spec.StartAtMs && (endMs == 0 || timeMs <= endMs);
     }
 
-    /// <summary>
-    /// Whether a person has dismissed a time that had already reached the follower, and so may have done its work. A
-    /// time that was dismissed in advance is still in the ledger.
-    /// </summary>
-    public static bool HasDismissed(TaskRecord follower, long timeMs, ClusterVersion version) =>
-        version.Has(Rule.DismissedStepsStayUnsent)
-        && follower.Settled?.IsDismissed(timeMs) == true && follower.Ledger?.Dismisses(timeMs) != true;
+    /// <summary>Whether a follower of successes needs no run for a time, because it has had or dismissed it.</summary>
+    public static bool IsDoneWith(RecordRunsView follower, long timeMs, ClusterVersion version) =>
+        HasHad(follower, timeMs) || HasDismissed(follower.Task, timeMs, version);
 
     /// <summary>Finishes a follower that has reached its end_at or max_runs. Otherwise returns null.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs)
@@ -105,10 +101,8 @@ internal static class FollowerRules
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
         var view = TaskRunsView.WithoutFailureLog(follower);
-        var hasHadTime = HasHad(view, ended.ScheduledMs);
-        var kind = KindOfRun(view, after, ended, hasHadTime);
-        var isFirstAfterSuccess = kind == RunKind.First && after.When == AfterWhen.Succeeds;
-        if (kind == RunKind.None || (isFirstAfterSuccess && HasDismissed(follower, ended.ScheduledMs, version)))
+        var kind = KindOfRun(view, after, ended, version);
+        if (kind == RunKind.None)
             return null;
         if (follower.Skips(ended.ScheduledMs))
             return Skip(follower, ended, RunEnding.WhySkipped(SkipReason.Dismissed, count: 1));
@@ -118,7 +112,7 @@ internal static class FollowerRules
         var nowMs = Math.Max(ended.EndMs, ended.ScheduledMs);
         var run = NewRun(view, kind, ended, nowMs, version);
         if (version.Has(Rule.SettledTimes))
-            run = run with { Flags = FlagsOf(view, kind, ended, hasHadTime) };
+            run = run with { Flags = FlagsOf(view, kind, ended) };
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
         if (kind == RunKind.RepetitionOfBackfill)
             opened = DebtRules.OweAgain(opened, ended.ScheduledMs, nowMs);
@@ -135,7 +129,8 @@ internal static class FollowerRules
     /// For example, Monday's run of the predecessor ends a second time, after a retry. A follower of successes that has
     /// had Monday does not run again. A follower that also follows failures runs again, under a new number.
     /// </summary>
-    private static RunKind KindOfRun(TaskRunsView follower, AfterSchedule after, FinishedRun ended, bool hasHadTime)
+    private static RunKind KindOfRun(
+        TaskRunsView follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
         if (after.When == AfterWhen.Succeeds)
         {
@@ -143,10 +138,10 @@ internal static class FollowerRules
                 return RunKind.RepetitionOfBackfill;
 
             // If the follower has forgotten its run, it sends the same id again, and the receiver recognises it.
-            return hasHadTime ? RunKind.None : RunKind.First;
+            return IsDoneWith(follower, ended.ScheduledMs, version) ? RunKind.None : RunKind.First;
         }
 
-        if (hasHadTime)
+        if (HasHad(follower, ended.ScheduledMs))
             return RunKind.Repetition;
 
         // The predecessor has repeated the time, so its earlier run may have started the follower too. If the
@@ -159,8 +154,16 @@ internal static class FollowerRules
     /// <summary>
     /// Whether the follower, or a task that it has replaced in a restore, is known to have run a time.
     /// </summary>
-    private static bool HasHad(TaskRunsView follower, long timeMs) =>
+    private static bool HasHad(RecordRunsView follower, long timeMs) =>
         follower.Remembers(timeMs) || follower.Task.IsTaken(timeMs) || follower.Task.Settled?.IsDone(timeMs) == true;
+
+    /// <summary>
+    /// Whether a person has dismissed a time after it reached the follower. That person may have done its work by hand.
+    /// A time that was dismissed before it reached the follower is still in the ledger, and does not count.
+    /// </summary>
+    private static bool HasDismissed(TaskRecord follower, long timeMs, ClusterVersion version) =>
+        version.Has(Rule.DismissedStepsStayUnsent)
+        && follower.Settled?.IsDismissed(timeMs) == true && follower.Ledger?.Dismisses(timeMs) != true;
 
     /// <summary>
     /// Whether the predecessor has repeated a time for a backfill, and the follower has yet to do so.
@@ -188,13 +191,13 @@ internal static class FollowerRules
         return WorkRules.Begin(follower, run) with { AfterRun = afterRun };
     }
 
-    private static RunFlags FlagsOf(TaskRunsView follower, RunKind kind, FinishedRun ended, bool hasHadTime)
+    private static RunFlags FlagsOf(TaskRunsView follower, RunKind kind, FinishedRun ended)
     {
         var flags = ended.Flags & RunFlags.OffSchedule;
         if (kind == RunKind.RepetitionOfBackfill)
             flags |= RunFlags.RepeatsSteps;
 
-        var isRepetition = hasHadTime || kind == RunKind.Repetition;
+        var isRepetition = kind == RunKind.Repetition || HasHad(follower, ended.ScheduledMs);
         if (isRepetition && follower.At(ended.ScheduledMs).Status == TimeStatus.Succeeded)
             flags |= RunFlags.RepeatsSuccess;
         return flags;

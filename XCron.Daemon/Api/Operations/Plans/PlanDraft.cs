@@ -123,8 +123,11 @@ internal sealed class PlanDraft(StateAccess state, PlanAction action)
         return [.. task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>().Where(MayFollow)
             .Take(MaxNamedSteps).Select(DebtWarnings.NameOf)];
 
-        bool MayFollow(TaskRecord step) => step.Definition.After!.When != AfterWhen.Succeeds
-            || !times.All(time => new RecordRunsView(step).Remembers(time.ScheduledMs)
-                || FollowerRules.HasDismissed(step, time.ScheduledMs, state.Tasks.Version));
+        bool MayFollow(TaskRecord step)
+        {
+            var view = new RecordRunsView(step);
+            return step.Definition.After!.When != AfterWhen.Succeeds
+                || !times.All(time => FollowerRules.IsDoneWith(view, time.ScheduledMs, state.Tasks.Version));
+        }
     }
 }
