@@ -139,7 +139,10 @@ internal sealed class CorrectedLedgerTests : IDisposable
         Assert.That(await world.OutstandingAsync(), Is.EqualTo("job 120 skipped, job 360 skipped"));
     }
 
-    /// <summary>The schedule changes at 12:00. Then the clock goes back an hour, or first ahead to the night.</summary>
+    /// <summary>
+    /// The schedule changes at 12:00. The clock then jumps to <paramref name="shownHour"/>, and is corrected to 11:00.
+    /// The result lists the hours of the runs that were sent.
+    /// </summary>
     [TestCase("0 9 * * *", "0 18 * * *", 12, ExpectedResult = "9")]
     [TestCase("0 9 * * *", "0 18 * * *", 23, ExpectedResult = "9")]
     [TestCase("0 10,20 * * *", "0 13,22 * * *", 12, ExpectedResult = "10 22")]

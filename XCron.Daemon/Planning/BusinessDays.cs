@@ -99,8 +99,7 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
 
         // Look for another time on that day. Prefer a settled one, then one with a run or a debt, and last one to come.
         var (firstMs, lastMs) = DayOf(timeMs);
-        return Settled.Between(firstMs, lastMs)
-            .Concat(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
+        return UsedTimesOfDay(timeMs)
             .Concat(view.Debts.Select(static debt => debt.ScheduledMs))
             .Append(view.Task.QueuedDueMs).Append(view.Task.NextDueMs)
             .Where(otherMs => firstMs <= otherMs && otherMs <= lastMs && IsOfCron(otherMs))
@@ -108,8 +107,9 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
     }
 
     /// <summary>
-    /// Whether a due time is left out because its day has had that run by an earlier schedule. For example, Monday has
-    /// run at 06:00, and the task has then moved to 18:00. This also holds for a task that runs several times a day.
+    /// Whether the task has already had this run at another hour of the same day. For example, it ran on Monday at
+    /// 06:00 and then moved to 18:00. With several runs a day, the first old run counts for the first new one, and so
+    /// on.
     /// </summary>
     public bool HasRunAtFormerHour(long dueMs, DueTimes due)
     {
@@ -117,10 +117,7 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
             return false;
 
         var times = TimesOf(zone.DateOf(dueMs), due, zone);
-        var (firstMs, lastMs) = DayOf(dueMs);
-        var used = Settled.Between(firstMs, lastMs)
-            .Union(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
-            .Count(timeMs => timeMs < dueMs || !times.Contains(timeMs));
+        var used = UsedTimesOfDay(dueMs).Count(timeMs => timeMs < dueMs || !times.Contains(timeMs));
         return times.Contains(dueMs) && used > times.IndexOf(dueMs);
     }
 
@@ -162,6 +159,14 @@ internal sealed class BusinessDays(TaskRunsView view, Zone? zone)
     public static bool IsOfCron(long timeMs) => timeMs % 1000 == 0;
 
     private static bool HasRunOrDebt(TimeView time) => time is not { Latest: null, Debt: null };
+
+    /// <summary>The times of a day: first the settled ones, then those that have a run or a debt.</summary>
+    private IEnumerable<long> UsedTimesOfDay(long timeMs)
+    {
+        var (firstMs, lastMs) = DayOf(timeMs);
+        return Settled.Between(firstMs, lastMs)
+            .Union(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs));
+    }
 
     private (long FirstMs, long LastMs) DayOf(long timeMs) =>
         zone?.DateOf(timeMs) is { } day ? (zone.StartOf(day), zone.EndOf(day)) : (timeMs, timeMs);

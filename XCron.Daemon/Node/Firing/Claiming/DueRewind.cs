@@ -167,7 +167,7 @@ internal sealed class DueRewind(
         var intervalsBack = ((record.NextDueMs - nowMs) / intervalMs) + 1;
         var startMs = record.NextDueMs - (intervalsBack * intervalMs);
         var due = DuePlanner.DueTimesOf(record, spec, calendar?.Schedule ?? _schedules.Find(spec, startMs));
-        var (dueMs, delayMs) = NextRunAfter(record, due, nowMs);
+        var days = record.IsWatched ? BusinessDays.Of(record, [record], tasks.Failures, tasks.ZoneOf(record)) : null;
 
         // Compare with the next due time by the current calendar. If only a change of the calendar brings an earlier
         // time, ClaimBatcher plans the task again, and keeps its missed times.
@@ -176,9 +176,11 @@ internal sealed class DueRewind(
         // Move only if the task would leave out a due time that is more than MinMs from now. For example, an hourly
         // interval is created at 9:00:00 and first due at 10:00:00, but this clock still shows 8:59:57. Without the
         // margin, the task would be moved back to a run at 9:00:00.
-        var dueAfterMarginMs = NextRunAfter(record, due, nowMs + ClaimGaps.MinMs).DueMs;
+        var dueAfterMarginMs = NextRunAfter(record, due, days, nowMs + ClaimGaps.MinMs).DueMs;
         if (dueAfterMarginMs == 0 || dueAfterMarginMs >= plannedMs)
             return null;
+
+        var (dueMs, delayMs) = NextRunAfter(record, due, days, nowMs);
         return new UpdateTask(UnchangedUpdate(record))
         {
             ReplacesDue = true,
@@ -189,15 +191,13 @@ internal sealed class DueRewind(
         };
     }
 
-    /// <summary>If a watched task has moved to another hour, its day must not get a further run.</summary>
-    private (long DueMs, long DelayMs) NextRunAfter(TaskRecord record, DueTimes due, long afterMs)
+    /// <summary>Skips the due times whose run a watched task has already had at another hour of that day.</summary>
+    /// <param name="days">Null if the task is not watched.</param>
+    private static (long DueMs, long DelayMs) NextRunAfter(
+        TaskRecord record, DueTimes due, BusinessDays? days, long afterMs)
     {
         var next = DuePlanner.NextRunAfter(record, due, afterMs);
-        if (!record.IsWatched)
-            return next;
-
-        var days = BusinessDays.Of(record, [record], tasks.Failures, tasks.ZoneOf(record));
-        while (next.DueMs != 0 && next.DueMs < record.NextDueMs && days.HasRunAtFormerHour(next.DueMs, due))
+        while (next.DueMs != 0 && next.DueMs < record.NextDueMs && days?.HasRunAtFormerHour(next.DueMs, due) == true)
             next = DuePlanner.NextRunAfter(record, due, next.DueMs);
         return next;
     }
