@@ -116,17 +116,22 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
         if (model.Task.Older.Count != 0 || survey.Unsettled.Data.GetProperty("runs").GetArrayLength() == 1000)
             yield break;
 
-        if (_advised.GetValueOrDefault(model) is (not 0 and var timeMs, var advisedMs)
-            && !HasNewSchedule(survey.Name.Split('/')[0], advisedMs, survey.Unsettled.EndedMs)
-            && !unsettled.Exists(row => row.TimeMs == timeMs && row.Repair is "retry" or "make_up"))
-            yield return $"has an alert that advises {timeMs}, which its list does not offer";
+        if (_advised.TryGetValue(model, out var advised) && advised.TimeMs != 0)
+        {
+            // After a change of the schedule, the list may have a caution in place of the retry.
+            var mayCaution = HasNewSchedule(survey.Name.Split('/')[0], advised.AtMs, survey.Unsettled.EndedMs);
+            if (!unsettled.Exists(row => row.TimeMs == advised.TimeMs
+                && (row.Repair is "retry" or "make_up" || (mayCaution && row.Repair == "none"))))
+                yield return $"has an alert that advises {advised.TimeMs}, which its list does not offer";
+        }
+
         foreach (var row in failed.Append(next).Except(unsettled).Where(static row => row != default))
             yield return $"offers {row}, which is not among its unsettled times";
         foreach (var owedMs in model.Task.Owed.Except(unsettled.Select(static row => row.TimeMs)))
             yield return $"owes {owedMs}, which is not among its unsettled times";
     }
 
-    /// <summary>A follower has the schedule of its chain's first task. A new one can outdate an advice.</summary>
+    /// <summary>Whether the first task of a chain got another format or time zone between two moments.</summary>
     private bool HasNewSchedule(string name, long fromMs, long toMs)
     {
         return ScheduleAt(fromMs) != ScheduleAt(toMs);
