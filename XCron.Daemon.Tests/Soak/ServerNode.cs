@@ -137,7 +137,12 @@ internal sealed class ServerNode : IAsyncDisposable
 
     public async Task SignalAsync(string signal)
     {
-        using var kill = Process.Start("kill", [$"-{signal}", $"{_processId}"]);
+        // For the id 0, kill would signal this tool and its whole process group.
+        var processId = _processId;
+        if (processId == 0)
+            return;
+
+        using var kill = Process.Start("kill", [$"-{signal}", $"{processId}"]);
         await kill.WaitForExitAsync();
     }
 
