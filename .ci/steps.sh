@@ -16,14 +16,6 @@ PATH="$PATH:/usr/sbin"
 # The limit ends tests that hang.
 max_test_seconds=1500
 
-# The filter for slow tests that need no real process.
-# shellcheck disable=SC2034
-in_memory='TestCategory=Slow&TestCategory!=EndToEnd&TestCategory!=Release'
-
-# The slow tests in this namespace take longer than all other tests in memory together.
-# shellcheck disable=SC2034
-simulations=XCron.Daemon.Tests.Simulation.
-
 passed=0
 failed=0
 work="$(mktemp -d)"

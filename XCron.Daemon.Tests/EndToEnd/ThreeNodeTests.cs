@@ -110,7 +110,6 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
     [Test]
     [Category("Slow")]
-    [Category("Smoke")]
     public async Task A_rolling_restart_under_load_sends_everything_once_and_no_run_waits_for_a_silent_node()
     {
         const int RunsASecond = 8;

@@ -30,7 +30,6 @@ internal sealed class TlsTests : DaemonFixture
     }
 
     [Test]
-    [Category("Smoke")]
     public async Task A_cluster_forms_by_certificates_and_lets_in_nobody_else()
     {
         using var foreign = TestAuthority.Create(_directory.FullName, "foreign");

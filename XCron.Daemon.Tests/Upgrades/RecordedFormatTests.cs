@@ -23,11 +23,11 @@ internal sealed class RecordedFormatTests : DaemonFixture
 
     private static IEnumerable<string> Messages => Files("messages-*.txt");
 
-    private static IEnumerable<string> Directories => Files("data-*.zip").Except([Unreleased]);
+    private static IEnumerable<TestCaseData> Directories => NewestAsSmoke(Files("data-*.zip").Except([Unreleased]));
 
     private static IEnumerable<string> Backups => Files("backup-*.jsonl");
 
-    private static IEnumerable<string> Histories => Files("history-*.jsonl");
+    private static IEnumerable<TestCaseData> Histories => NewestAsSmoke(Files("history-*.jsonl"));
 
     [TestCaseSource(nameof(Messages))]
     public async Task Messages_have_kept_their_meaning(string file)
@@ -47,7 +47,6 @@ internal sealed class RecordedFormatTests : DaemonFixture
 
     [TestCaseSource(nameof(Directories))]
     [Category("Slow")]
-    [Category("Smoke")]
     public async Task A_data_directory_is_opened_with_all_its_tasks(string file)
     {
         var daemon = await OpenAsync(file);
@@ -65,7 +64,6 @@ internal sealed class RecordedFormatTests : DaemonFixture
 
     [TestCaseSource(nameof(Histories))]
     [Category("Slow")]
-    [Category("Smoke")]
     public async Task A_data_directory_is_opened_with_its_history(string file)
     {
         var recorded = await File.ReadAllTextAsync(Path.Combine(RecordCommand.Folder, file));
@@ -141,6 +139,11 @@ internal sealed class RecordedFormatTests : DaemonFixture
             Assert.That(answer.GetProperty("data").GetProperty("created").GetInt32(), Is.EqualTo(4));
         }
     }
+
+    /// <summary>Every change must open the three newest files. ".ci/release processes" opens all of them.</summary>
+    private static IEnumerable<TestCaseData> NewestAsSmoke(IEnumerable<string> files) => files
+        .OrderByDescending(static file => Version.Parse(Regex.Match(file, @"\d+\.\d+\.\d+").Value))
+        .Select(static (file, age) => age < 3 ? new TestCaseData(file).SetCategory("Smoke") : new TestCaseData(file));
 
     private static IEnumerable<string> Files(string pattern) =>
         Directory.EnumerateFiles(RecordCommand.Folder, pattern).Select(static file => Path.GetFileName(file)).Order();

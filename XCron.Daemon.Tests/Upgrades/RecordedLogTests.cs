@@ -31,6 +31,7 @@ internal sealed class RecordedLogTests
     [TestCase("logs-0.11.0-aeb5fcc1.zip", Description = "Logs of scripted tests, for its last two rules")]
     [TestCase("logs-0.12.0.zip")]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task Each_command_gives_the_state_that_it_gave_in_the_release_and_that_state_is_taken_over(string file)
     {
         var logs = Recording.Read(file);

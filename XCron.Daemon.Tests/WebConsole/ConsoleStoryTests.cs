@@ -303,7 +303,6 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
-    [Category("Smoke")]
     public async Task With_API_keys_it_asks_for_one_and_shows_what_that_key_may_do()
     {
         const string Key = "read-key-0123456789abcdef";

@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 internal sealed partial class FormStoryTests() : StoryFixture(HttpStatusCode.OK)
 {
     [Test]
-    [Category("Smoke")]
     public async Task Each_error_stands_at_its_field_in_chinese()
     {
         (string Page, string Field, string Typed, string Error)[] mistakes =

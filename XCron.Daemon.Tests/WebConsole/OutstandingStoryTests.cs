@@ -14,7 +14,6 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
     private const string EverySecond = "* * * * * *";
 
     [Test]
-    [Category("Smoke")]
     public async Task Outstanding_times_come_first_and_end_by_a_retry_under_the_same_id_or_by_a_dismissal()
     {
         // Without fire_all, a busy machine skips a second, which is then a third outstanding time.

@@ -69,7 +69,6 @@ internal sealed class SettlementStoryTests
     }
 
     [Test]
-    [Category("Smoke")]
     public async Task A_failed_step_of_a_chain_is_retried_for_the_same_time_and_the_chain_goes_on()
     {
         _receiver.Answer = static call => call.Path == "/reconcile" ? HttpStatusCode.BadGateway : HttpStatusCode.OK;
