@@ -14,6 +14,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
 
     private readonly Dictionary<TaskId, DebtView> _known = [];
     private readonly HashSet<(TaskId, long ScheduledMs)> _succeeded = [];
+    private readonly HashSet<(TaskId, long ScheduledMs)> _dismissed = [];
     private readonly Dictionary<(TaskId, long Sequence), long> _openedMs = [];
 
     // Of the rows that a task has dropped, it knows only the latest end. It may have done any time until then.
@@ -52,6 +53,8 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
         if (step.Command.Restore is not null && step.AtMs == watched.RestoredMs)
             CheckRestore(before, task, step);
         verdict.Count("dismissed", (int)step.Dismissed);
+        if (step.Dismissed > 0)
+            _dismissed.UnionWith(before.Owed.Except(task.Owed).Select(timeMs => (task.Id, timeMs)));
 
         var known = before.Rows.Select(KeyOf).ToList();
         foreach (var dropped in before.Rows.ExceptBy(task.Rows.Select(KeyOf), KeyOf)
@@ -107,7 +110,10 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             verdict.Wrong(task, $"has {count} outstanding times, and its incident has {task.Incident ?? 0}", step.AtMs);
     }
 
-    /// <summary>A follower gets a run for each success that it follows, and the same row for missed times.</summary>
+    /// <summary>
+    /// A follower gets a run for each success that it follows, unless a person has dismissed that time there. It also
+    /// gets the same row for missed times.
+    /// </summary>
     private void CheckFollower(TaskId follower, DebtView predecessor, FinishedRun row, DebtStep step)
     {
         var task = Array.Find(step.Tasks, task => task.Id == follower) ?? _known[follower];
@@ -118,6 +124,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             verdict.Wrong(task, $"lacks the row of its predecessor for {row.ScheduledMs}", step.AtMs);
         if (row.Status == RunStatus.Ok && !RunsOf(task).Any(run => run.ScheduledMs == row.ScheduledMs)
             && !_succeeded.Contains((follower, row.ScheduledMs)) && !IsLeftToPerson()
+            && !_dismissed.Contains((follower, row.ScheduledMs))
             && !task.Definition.Format.EndsWith(" fails", StringComparison.Ordinal))
             verdict.Wrong(task, $"has no run after the success of {row.ScheduledMs}", step.AtMs);
 
