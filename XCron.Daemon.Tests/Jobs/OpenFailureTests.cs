@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -47,6 +48,25 @@ internal sealed class OpenFailureTests : IDisposable
         await AssertFailingAsync(_world, _world.Calls[0].RunId);
         await _world.PassAsync(10);
         await AssertFailingAsync(_world, null);
+    }
+
+    [TestCase(ClusterVersions.Newest, false)]
+    [TestCase(ClusterVersion.V011, true)]
+    public async Task A_dismissal_that_also_skips_a_queued_time_ends_the_failure(ClusterVersion version, bool stays)
+    {
+        using var world = new JobWorld(version);
+        await world.CreateAsync("job", "@every 10s", $$"""
+            {{Once}}, "async": {"timeout": 50}, "overlap": "queue", "done_within": 100
+            """);
+        await world.PassAsync(21);
+        await world.OnJobAsync("pauseTask");
+        await world.StopsAsync(world.Calls[0], "failed");
+        await AssertFailingAsync(world, world.Calls[0].RunId);
+
+        await world.OnJobAsync("dismissRun", $"\"until\": {DebtWorld.At(21)}");
+
+        Assert.That(await world.StatusesAsync("job"), Is.EqualTo("skipped failed"));
+        await AssertFailingAsync(world, stays ? world.Calls[0].RunId : null);
     }
 
     [Test]

@@ -344,4 +344,10 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// succeeds.
     /// </summary>
     public static Rule DismissedStepsStayUnsent => new(ClusterVersion.V012);
+
+    /// <summary>
+    /// <see cref="DismissalsEndFailures"/> also holds if the dismissal skips a queued time. Before, such a task went on
+    /// failing.
+    /// </summary>
+    public static Rule DismissalsOfQueuedTimes => new(ClusterVersion.V012);
 }

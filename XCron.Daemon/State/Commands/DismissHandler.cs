@@ -47,8 +47,7 @@ internal static class DismissHandler
         {
             // When a run ends, the task keeps the open failure that it had before the change. So if the dismissal may
             // end both, it is stored first.
-            var endsFailureFirst =
-                record is { Runs.IsEmpty: false, HasFailed: true } && tables.Version.Has(Rule.DismissalsEndFailures);
+            var endsFailureFirst = record.HasFailed && MayEndRun(record, tables.Version);
             if (endsFailureFirst)
                 after = tables.Change(record, after with { Revision = record.Revision + 1 });
             after = Store(tables, endsFailureFirst ? after : record, after, command);
@@ -244,6 +243,11 @@ internal static class DismissHandler
 
         return firstMs <= lastMs ? tables.Dismiss(task, firstMs, lastMs) : task;
     }
+
+    /// <summary>Whether the task has an open run or a queued time, which <see cref="Store"/> can end.</summary>
+    private static bool MayEndRun(TaskRecord task, ClusterVersion version) =>
+        (!task.Runs.IsEmpty && version.Has(Rule.DismissalsEndFailures))
+        || (task.QueuedDueMs != 0 && version.Has(Rule.DismissalsOfQueuedTimes));
 
     /// <summary>Ends the open runs that a dismissal stops, and stores the task. Returns the stored record.</summary>
     private static TaskRecord Store(StateTables tables, TaskRecord record, TaskRecord after, DismissRun command)
