@@ -240,7 +240,11 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             || step.Command.Batch?.Steps.Any(item => item.Run is { Again.Length: > 0 } run
                 && run.TaskId == task.Id.Value) == true
             || task.Definition.Format.Split(' ') is ["@after", _, _];
-        foreach (var run in runs.Except(known).Where(run => !mayRepeat && step.Command.Retry is null
+
+        // A retry can bring back an id that the history has dropped. A bulk call has its retries in a batch.
+        var retried = (step.Command.Batch?.Steps.Select(static item => item.Retry) ?? [step.Command.Retry])
+            .Where(one => one?.TaskId == task.Id.Value).Select(static one => one.RunSequence).ToList();
+        foreach (var run in runs.Except(known).Where(run => !mayRepeat && !retried.Contains(run.Sequence)
             && known.Exists(other => other.ScheduledMs == run.ScheduledMs)))
             verdict.Wrong(task, $"has a second id for {run.ScheduledMs}: {run.Sequence}", step.AtMs);
         if (step.Command.Retry is not { } retry || retry.TaskId != task.Id.Value)
