@@ -13,6 +13,9 @@ internal sealed record GatewayPlan(Gateway Gateway, int Nodes, long LengthMs)
 
     public int Seed { get; init; } = 1;
 
+    /// <summary>After how much log a snapshot is taken. A node that restarts reads only the log after it.</summary>
+    public long SnapshotLogBytes { get; init; } = 2_000_000;
+
     public List<(WantedRun Run, int WorkMs)> Runs { get; } = [];
 
     public List<Downtime> Downtimes { get; } = [];

@@ -24,7 +24,7 @@ internal sealed class GatewayStory
 
         // With delays, the simulated network reorders the proposals of a follower, which real connections never do.
         _cluster = SimulatedCluster.Form(
-            plan.Seed, plan.Nodes, delayMs: 0, stretch: stretch, snapshotLogBytes: 2_000_000);
+            plan.Seed, plan.Nodes, delayMs: 0, stretch: stretch, snapshotLogBytes: plan.SnapshotLogBytes);
         _startMs = ((_cluster.NowMs / GatewayPlan.MinuteMs) + 5) * GatewayPlan.MinuteMs;
     }
 

@@ -63,8 +63,6 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
 
     public ReadyQueue? Find(in ReadyKey key) => _byKey.GetValueOrDefault(key);
 
-    public int DueOf(in ReadyKey key) => Find(key)?.Due ?? 0;
-
     /// <summary>
     /// Opens a ready queue for a new key. It must get a task at once, and takes over the caller's use of the lane.
     /// Returns null if there are already <paramref name="maxCount"/> ready queues.

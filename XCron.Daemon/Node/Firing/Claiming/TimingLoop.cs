@@ -277,6 +277,7 @@ internal sealed class TimingLoop(
         }
 
         var record = task.ToRecord(queue);
+        load.Outages.Recall(record);
         Change(record.Id.Value, record);
 
         // If a claim of this session arrived within a snapshot, no observer has heard of it, so offer its attempt here.

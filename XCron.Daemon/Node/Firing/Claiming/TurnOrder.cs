@@ -43,6 +43,9 @@ internal sealed class TurnOrder(
     // When this session became the owner of each shard. The rate of its queues is measured from then on.
     private readonly long[] _ownedSince = new long[ShardId.Count];
 
+    // A run that was due before this time is missed, because the node was not running.
+    private readonly long _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+
     /// <summary>When <see cref="Give"/> has more to hand out, unless something wakes the loop before.</summary>
     public int WaitMs { get; private set; }
 
@@ -52,6 +55,8 @@ internal sealed class TurnOrder(
     public Endpoints Endpoints => load.Endpoints;
 
     public Outages Outages => load.Outages;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <inheritdoc cref="FiringOptions.ExpectsHttps"/>
     public void ExpectHttps() => options.ExpectsHttps();
@@ -165,6 +170,8 @@ internal sealed class TurnOrder(
             count = Math.Min(count, AllowedByQueue(ready, queueTurns, room));
         if (ready.Lane is not { } lane)
             return count;
+        if (count > 0 && HasMissedRun(readyQueues, ready))
+            count = AllowedAfterStart(lane, count);
         return lane.HasRetries
             ? AllowedByBudget(readyQueues, ready, lane, count)
             : AllowedByTarget(ready, lane, count, isAlone: ready.Count == readyQueues.Count);
@@ -191,6 +198,21 @@ internal sealed class TurnOrder(
         if (byMemory < due || (bySlots < due && areHeldByFormerTasks))
             Wait(PollMs);
         return Math.Min(byRate, Math.Min(bySlots, byMemory));
+    }
+
+    private bool HasMissedRun(ReadyQueues readyQueues, ReadyQueue ready) =>
+        ready is { Key.Kind: ReadyKind.First, Due: > 0 } && readyQueues.FirstOf(ready).DueMs < _startMs;
+
+    /// <summary>
+    /// Lets missed runs wait for the older runs of an outage. Otherwise, the start of a sale that has failed before a
+    /// restart would overwrite its end.
+    /// </summary>
+    private int AllowedAfterStart(Lane lane, int count)
+    {
+        var allowed = Outages.TakeMissed(lane.Endpoint.Id, count, _startMs, NowMs);
+        if (allowed < count)
+            Wait(PollMs);
+        return allowed;
     }
 
     /// <summary>Limits retries and last attempts by their window and by the retry budget of their endpoint.</summary>
@@ -247,9 +269,11 @@ internal sealed class TurnOrder(
     }
 
     /// <summary>The first attempts that wait for the endpoint, and go before the retries of this ready queue.</summary>
-    private static int CountFirstAttempts(ReadyQueues readyQueues, ReadyQueue retries, CallbackEndpoint endpoint)
+    private int CountFirstAttempts(ReadyQueues readyQueues, ReadyQueue retries, CallbackEndpoint endpoint)
     {
-        var due = readyQueues.DueOf(new ReadyKey(retries.Key.Queue, endpoint.Id, NeedsSlot: true, ReadyKind.First));
+        var first = readyQueues.Find(new ReadyKey(retries.Key.Queue, endpoint.Id, NeedsSlot: true, ReadyKind.First));
+        var isHeld = first is not null && HasMissedRun(readyQueues, first) && Outages.HoldsMissed(endpoint.Id, NowMs);
+        var due = isHeld ? 0 : first?.Due ?? 0;
         var beingClaimed = endpoint.First.Turns;
         var waitingForSlot = Math.Max(0, endpoint.First.Open - endpoint.First.InFlight);
         return due + beingClaimed + waitingForSlot;
@@ -267,7 +291,7 @@ internal sealed class TurnOrder(
             return count;
         ready.Window ??= new TargetWindow(options.MaxPerHost);
         var window = ready.Window;
-        count = window.Take(count, open, ready.Turns, isAlone, time.GetUtcNow().ToUnixTimeMilliseconds());
+        count = window.Take(count, open, ready.Turns, isAlone, NowMs);
 
         // The window has shrunk, so the target must wake the loop at another number.
         if (window.LowMark < lowMark)

@@ -10,8 +10,8 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// <summary>
 /// Tells a run that fails because its service is down from one that fails by itself. The first gets its retry when the
 /// outage ends, and the second waits longer and longer. This learns from the log, so all nodes see the same outages.
-/// Nothing here is stored: after a restart, runs wait for their stored retry times until a new outage is seen.
-/// Thread-safe.
+/// Nothing here is stored. After a restart, the log shows the outages since the last snapshot, and <see cref="Recall"/>
+/// finds the earlier ones. Thread-safe.
 /// </summary>
 /// <remarks>
 /// An outage is of an endpoint or of a whole host. The second matters where each task has a path of its own.
@@ -47,10 +47,43 @@ internal sealed class Outages(ICapacityListener? listener = null)
         var busyMs = Math.Max(attempt.TookMs, run.EarliestRetryMs - endMs);
         lock (_gate)
         {
-            FindOrAdd(_endpoints, key.Endpoint)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
-            FindOrAdd(_hosts, key.Host)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
+            var host = FindOrAdd(_hosts, key.Host);
+            host?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
+            FindOrAdd(_endpoints, key.Endpoint, host)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
             _hasHistories = true;
         }
+    }
+
+    /// <summary>Call this for each task that is read from the store.</summary>
+    public void Recall(TaskRecord task)
+    {
+        foreach (var run in task.Runs)
+        {
+            if (run is not { MayBeWoken: true, FailingSinceMs: not 0, LastAttempt: { } attempt })
+                continue;
+            var key = ServiceKey.Of(task.Definition);
+            lock (_gate)
+            {
+                var host = FindOrAdd(_hosts, key.Host);
+                host?.Recall(run.FailingSinceMs, attempt.EndMs);
+                FindOrAdd(_endpoints, key.Endpoint, host)?.Recall(run.FailingSinceMs, attempt.EndMs);
+                _hasHistories = true;
+            }
+        }
+    }
+
+    /// <inheritdoc cref="OutcomeHistory.TakeMissed"/>
+    public int TakeMissed(EndpointId endpoint, int wanted, long startMs, long nowMs)
+    {
+        lock (_gate)
+            return _endpoints.GetValueOrDefault(endpoint.Hash)?.TakeMissed(wanted, startMs, nowMs) ?? wanted;
+    }
+
+    /// <summary>Whether <see cref="TakeMissed"/> lets no run go at the moment.</summary>
+    public bool HoldsMissed(EndpointId endpoint, long nowMs)
+    {
+        lock (_gate)
+            return _endpoints.GetValueOrDefault(endpoint.Hash)?.HoldsMissed(nowMs) == true;
     }
 
     /// <summary>Returns whether the success ends an outage. It may be noted twice.</summary>
@@ -146,10 +179,11 @@ internal sealed class Outages(ICapacityListener? listener = null)
         }
     }
 
-    private static OutcomeHistory? FindOrAdd(Dictionary<uint, OutcomeHistory> histories, uint hash)
+    private static OutcomeHistory? FindOrAdd(
+        Dictionary<uint, OutcomeHistory> histories, uint hash, OutcomeHistory? host = null)
     {
         if (!histories.TryGetValue(hash, out var history) && histories.Count < MaxHistories)
-            histories[hash] = history = new();
+            histories[hash] = history = new(host);
         return history;
     }
 

@@ -6,7 +6,8 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// How the attempts at one endpoint or host have ended, since one of them first failed. Times are Unix milliseconds,
 /// and 0 means none. Not thread-safe.
 /// </summary>
-internal sealed class OutcomeHistory
+/// <param name="host">For an endpoint: the history of its host, whose outages also give turns to its runs.</param>
+internal sealed class OutcomeHistory(OutcomeHistory? host = null)
 {
     /// <summary>A busy or flaky service often fails a few calls in a row.</summary>
     private const long MinOutageMs = 3000;
@@ -19,6 +20,12 @@ internal sealed class OutcomeHistory
 
     /// <summary>A run is bad if a healthy one would fail so often with a smaller probability than this.</summary>
     private const double Improbable = 1e-4;
+
+    /// <summary>How long missed runs wait for the result of the one that was sent ahead of them.</summary>
+    private const long MaxProbeMs = 2000;
+
+    /// <summary>After the last turn of an outage, its runs need this long to be claimed and sent.</summary>
+    private const long LastTurnMs = 200;
 
     private long _firstSuccessMs;
     private long _lastSuccessMs;
@@ -38,27 +45,62 @@ internal sealed class OutcomeHistory
     private Outage _longest;
     private Outage _latest;
 
+    // When a missed run was sent ahead, to find out whether the outage from before the node's start still lasts.
+    private long _probeMs;
+
+    // Whether the log has shown an attempt here. Until then, all is from the stored runs.
+    private bool _hasSeenAttempt;
+
     public long LastFailureMs { get; private set; }
+
+    /// <summary>
+    /// Notes a stored run that is retrying. It counts as an outage that still lasts, unless the log has told more.
+    /// </summary>
+    public void Recall(long failingSinceMs, long endMs)
+    {
+        if (_hasSeenAttempt)
+            return;
+        LastFailureMs = Math.Max(LastFailureMs, endMs);
+        AddToOutage(failingSinceMs, isNewRun: true, busyMs: 0);
+    }
+
+    /// <summary>
+    /// Returns how many missed runs may have their first attempt now. A run is missed if it was due before the node's
+    /// start. If there was an outage then, one run goes ahead. If that fails, the others may go too. If it succeeds,
+    /// they wait until the older runs of the outage have had their turns.
+    /// </summary>
+    public int TakeMissed(int wanted, long startMs, long nowMs)
+    {
+        var needsProbe = _downSinceMs != 0 && LastFailureMs < startMs && _probeMs == 0;
+        if (!needsProbe)
+            return HoldsMissed(nowMs) ? 0 : wanted;
+        _probeMs = nowMs;
+        return 1;
+    }
+
+    public bool HoldsMissed(long nowMs)
+    {
+        var isProbeRecent = _probeMs <= nowMs && nowMs < _probeMs + MaxProbeMs;
+        var awaitsProbe = isProbeRecent && _downSinceMs != 0 && LastFailureMs < _probeMs;
+        return awaitsProbe || _latest.GivesTurnsAt(nowMs) || host?._latest.GivesTurnsAt(nowMs) == true;
+    }
 
     /// <param name="failingSinceMs">When the first failed attempt of this run began.</param>
     /// <param name="busyMs">How long the attempt has kept its run from a further one.</param>
     public void Failed(long failingSinceMs, bool isFirstAttempt, long endMs, long busyMs)
     {
+        _hasSeenAttempt = true;
         LastFailureMs = Math.Max(LastFailureMs, endMs);
         if (isFirstAttempt)
             _failureShare += Weight * (1 - _failureShare);
-        if (endMs <= _lastSuccessMs)
-            return;
-        var sinceMs = Math.Max(failingSinceMs, _lastSuccessMs);
-        _downSinceMs = _downSinceMs == 0 ? sinceMs : Math.Min(_downSinceMs, sinceMs);
-        _downRuns += isFirstAttempt ? 1 : 0;
-        _newestDownMs = Math.Max(_newestDownMs, sinceMs);
-        _slowestDownMs = Math.Max(_slowestDownMs, busyMs);
+        if (endMs > _lastSuccessMs)
+            AddToOutage(failingSinceMs, isFirstAttempt, busyMs);
     }
 
     /// <summary>Returns whether this success ends an outage.</summary>
     public bool Succeeded(bool isFirstAttempt, long endMs)
     {
+        _hasSeenAttempt = true;
         if (isFirstAttempt)
             _failureShare -= Weight * _failureShare;
         if (_firstSuccessMs == 0)
@@ -105,6 +147,15 @@ internal sealed class OutcomeHistory
         return Math.Max(run.RetrySinceMs, Math.Max(_firstSuccessMs, outageEndMs));
     }
 
+    private void AddToOutage(long failingSinceMs, bool isNewRun, long busyMs)
+    {
+        var sinceMs = Math.Max(failingSinceMs, _lastSuccessMs);
+        _downSinceMs = _downSinceMs == 0 ? sinceMs : Math.Min(_downSinceMs, sinceMs);
+        _downRuns += isNewRun ? 1 : 0;
+        _newestDownMs = Math.Max(_newestDownMs, sinceMs);
+        _slowestDownMs = Math.Max(_slowestDownMs, busyMs);
+    }
+
     /// <summary>A time in which runs have failed and none has succeeded. The default value is none.</summary>
     /// <param name="NewestMs">When the last of its runs began to fail.</param>
     /// <param name="NeededMs">About how long the nodes need to send them all.</param>
@@ -115,6 +166,11 @@ internal sealed class OutcomeHistory
         private const int MinSpeed = 20;
 
         public long LengthMs => EndMs - FromMs;
+
+        /// <summary>How long after the end the last run has its turn.</summary>
+        private long ReplayMs => Math.Min(Math.Clamp(NeededMs, MinReplayMs, MaxReplayMs), LengthMs / MinSpeed);
+
+        public bool GivesTurnsAt(long nowMs) => EndMs <= nowMs && nowMs < EndMs + ReplayMs + LastTurnMs;
 
         /// <summary>
         /// Whether the run has mostly failed during this outage. It may have begun a little earlier, because requests
@@ -128,9 +184,8 @@ internal sealed class OutcomeHistory
         /// </summary>
         public long TurnMs(OpenRun run)
         {
-            var replayMs = Math.Min(Math.Clamp(NeededMs, MinReplayMs, MaxReplayMs), LengthMs / MinSpeed);
             var share = Math.Clamp((double)(run.ScheduledMs - FromMs) / Math.Max(1, NewestMs - FromMs), -1, 1);
-            return EndMs + (long)(share * replayMs);
+            return EndMs + (long)(share * ReplayMs);
         }
     }
 }
