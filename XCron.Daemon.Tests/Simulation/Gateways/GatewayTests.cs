@@ -108,6 +108,43 @@ internal sealed class GatewayTests
         Assert.That(Judge(plan).Work, Has.Count.EqualTo(40));
     }
 
+    /// <summary>The node dies before or after the end of the sale is due. It is back just after the service.</summary>
+    [Test]
+    public void So_does_a_sale_whose_only_node_restarts_as_the_outage_ends(
+        [Values(20, 1000)] int items, [Values(30, 600)] int downSeconds, [Values(50, 80)] int deathAtPercent)
+    {
+        var downMs = 1000 * downSeconds;
+        var deathMs = downMs * deathAtPercent / 100;
+        var plan = new GatewayPlan(Nginx, Nodes: 1, downMs + (2 * MinuteMs))
+            .AddSale(items, downMs / 5, downMs * 3 / 5).AddDowntime(0, downMs);
+        plan.Deaths.Add(new(deathMs, DownMs: downMs - deathMs + 1000));
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(2 * items));
+    }
+
+    /// <summary>The orders lead to snapshots, so the log no longer has the failures of the sale.</summary>
+    [Test]
+    public void So_does_a_sale_whose_failures_are_only_in_a_snapshot([Range(1, 3)] int seed)
+    {
+        const int DownMs = 30 * MinuteMs;
+        var plan = new GatewayPlan(Nginx, Nodes: 1, DownMs + (7 * MinuteMs)) { Seed = seed, SnapshotLogBytes = 1 }
+            .AddSale(10, MinuteMs, DownMs - 10_000).AddOrders(everyMs: 10_000, count: 180).AddDowntime(0, DownMs);
+        plan.Deaths.Add(new(DownMs - 20_000, DownMs: 21_000));
+
+        Assert.That(Judge(plan).Work, Has.Count.EqualTo(20 + 180));
+    }
+
+    /// <summary>At 112 s, the next attempt fails between the start of the alert and its message.</summary>
+    [Test]
+    public void A_person_hears_of_a_gateway_that_gave_up_just_before_an_outage([Values(105, 112, 118)] int dueSeconds)
+    {
+        var plan = new GatewayPlan(Nginx with { LimitMs = 10_000 }, Nodes: 1, 25 * MinuteMs)
+            .AddOrders(everyMs: 2000, count: 300).AddJob("mail", dueSeconds * 1000, workMs: 40_000, isNightly: false)
+            .AddDowntime((dueSeconds + 59) * 1000, 20 * MinuteMs);
+
+        Assert.That(Judge(plan).Messages, Has.Some.Contain("gateway gave up"));
+    }
+
     [Test]
     public void A_person_hears_of_the_gateway_although_an_outage_has_caused_timeouts_before()
     {

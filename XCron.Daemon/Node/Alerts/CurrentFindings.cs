@@ -22,10 +22,12 @@ internal sealed class CurrentFindings(Func<Finding[]> find)
         if (incident is not { Kind: IncidentKind.Finding, Closed: 0 })
             return null;
         var stored = incident.ToFinding();
-        return stored.IsOfMany || ProblemKinds.Of(stored).CountsRuns
-            ? Array.Find(Reportable, found => (found.Kind, found.Name, found.Rest, found.Type)
-                == (stored.Kind, stored.Name, stored.Rest, stored.Type))
-            : null;
+        if (!stored.IsOfMany && !ProblemKinds.Of(stored).CountsRuns)
+            return null;
+        var current = Array.Find(Reportable, found => (found.Kind, found.Name, found.Rest, found.Type)
+            == (stored.Kind, stored.Name, stored.Rest, stored.Type));
+        var isReminder = incident.Renewed > incident.Opened;
+        return current is null || isReminder ? current : WithLostContact(current, stored);
     }
 
     /// <summary>
@@ -42,4 +44,13 @@ internal sealed class CurrentFindings(Func<Finding[]> find)
     public static bool IsAbout(Finding found, FamilyNotification pending) => found.IsOfMany
         && pending.IsPeriodic == found.Type is not null
         && (found.Name == pending.Name.Text || found.Covers(pending.Name.Text));
+
+    /// <summary>
+    /// An incident that has a lost contact as its cause is not sent again for that cause. So its first message must
+    /// name it, even if a later attempt has failed in another way by then.
+    /// </summary>
+    private static Finding WithLostContact(Finding current, Finding stored) =>
+        LostContactMessages.LimitOf(stored.Detail) is { } limit && limit != LostContactMessages.LimitOf(current.Detail)
+            ? current with { Detail = stored.Detail, Endpoint = stored.Endpoint, Answer = stored.Answer }
+            : current;
 }
