@@ -70,6 +70,17 @@ internal sealed class CrowdTests
     }
 
     [Test]
+    public void An_alert_about_one_customer_is_followed_by_one_about_the_family()
+    {
+        var story = Run(new CrowdPlan(Nodes: 1, 15 * MinuteMs) { Limits = new() { MaxSingles = 1 } }
+            .Add("customer/{n}/sync", 3, dueMs: 0, spreadMs: 6 * MinuteMs, downUntilMs: DayMs));
+
+        Assert.That(
+            IncidentsOf(story).Select(static one => $"{one.GetProperty("name")}"),
+            Is.EqualTo(["customer/0/sync", "customer/*/sync"]));
+    }
+
+    [Test]
     public void Further_failing_customers_are_told_after_an_hour()
     {
         var story = Run(new CrowdPlan(Nodes: 1, 80 * MinuteMs)

@@ -196,7 +196,10 @@ internal sealed class Reconciler
         // Each periodic task is a job of its own, so somebody must hear that further ones are in trouble.
         var hasGrown = found is { Type: not null } or { Rest: true } && count > reported.Count
             && _scope.NowMs - stored.BeganMs >= GrowthIsToldAfter.TotalMilliseconds;
-        if (needsNotification || wasSuspended || hasGrown || Findings.IsMuchWorse(count, reported.Count))
+
+        // The alert has named one periodic task, and says nothing about the others of its family.
+        var isNowFamily = found.Type is not null && reported.Type is null;
+        if (needsNotification || wasSuspended || hasGrown || isNowFamily || Findings.IsMuchWorse(count, reported.Count))
             return Step.Replace;
         return stored.Kind.FollowsDetail() && found.Detail != reported.Detail ? Step.Update : null;
     }
