@@ -91,7 +91,7 @@ internal sealed class Expectations(ServiceRecord record)
         var hasLostContact = _work[run].Any(HasLostContact)
             || _work[run].Any(work => DeathOf(work)?.ToMs - work.StartMs >= ShortContactMs)
             || record.Downtimes.Exists(down => down.IsSilent && run.DueMs < down.ToMs + TimeoutMs(run));
-        if (run.Trait != Trait.Healthy || run.IsQueued || hasLostContact)
+        if (run.Trait != Trait.Healthy || run.IsQueued || hasLostContact || MayHaveBeenOnItsWay(run))
             return null;
 
         var latestMs = run.DueMs + SlackMs;
@@ -111,6 +111,15 @@ internal sealed class Expectations(ServiceRecord record)
             ? null
             : $"later than {(latestMs - run.DueMs) / 1000.0} s";
     }
+
+    /// <summary>
+    /// Whether the only node has died just after the run's outage, before the run had arrived. The node cannot know
+    /// afterwards that the service has not got it.
+    /// </summary>
+    private bool MayHaveBeenOnItsWay(WantedRun run) => record.DeadNodes.Exists(dead =>
+        dead.ToMs - dead.FromMs >= ShortContactMs && !_work[run].Any(work => work.StartMs <= dead.FromMs)
+        && record.Downtimes.Exists(down =>
+            run.DueMs < down.ToMs && down.ToMs <= dead.FromMs && dead.FromMs < down.ToMs + SlackMs));
 
     /// <summary>Of the pairs that one outage has held up, nine in ten end with the later run's result.</summary>
     private IEnumerable<string> OldestFirst()

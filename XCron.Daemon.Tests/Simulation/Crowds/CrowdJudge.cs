@@ -47,7 +47,8 @@ internal sealed class CrowdJudge
         }
     }
 
-    public void JudgeMessage(JsonElement message, List<TaskTrouble> troubles, long nowMs)
+    /// <param name="justEnded">The tasks that were retrying some seconds ago.</param>
+    public void JudgeMessage(JsonElement message, List<TaskTrouble> troubles, List<string> justEnded, long nowMs)
     {
         foreach (var incident in message.GetProperty("incidents").EnumerateArray())
         {
@@ -57,6 +58,10 @@ internal sealed class CrowdJudge
             if (!incident.GetProperty("over").GetBoolean())
             {
                 _open.Add((kind, name));
+
+                // If all its runs have ended before its message, an alert has the count of its beginning.
+                if (kind == "runs_retrying" && !all.Exists(one => Covers(name, one.Name)))
+                    all = justEnded.ConvertAll(one => new TaskTrouble(kind, one, nowMs));
                 var saysAtLeast = $"{incident.GetProperty("message")}".StartsWith("At least", StringComparison.Ordinal);
                 if (Kinds.Contains(kind) && name != "" && incident.TryGetProperty("count", out var count))
                     JudgeCount("an alert", kind, name, count.GetInt64(), saysAtLeast, all, nowMs);

@@ -55,7 +55,7 @@ internal sealed class CrowdStory
     private void Run()
     {
         _hook.Begin();
-        _hook.Heard = (sender, message) => _judge.JudgeMessage(message, Count(sender), NowMs);
+        _hook.Heard = (sender, message) => _judge.JudgeMessage(message, Count(sender), JustEnded(sender), NowMs);
         _cluster.World.Target.Shop = call => (_plan.Tasks[call.Story].IsDownAt(NowMs) ? 500 : 200, 5);
         _cluster.GoOnTo(_startMs - MinuteMs);
         foreach (var tasks in _plan.Tasks.Index().Chunk(500))
@@ -110,6 +110,15 @@ internal sealed class CrowdStory
         var machine = running.Find(one => one.Id == watcher) ?? running[0];
         machine.Crash(losesPower: false);
         _cluster.World.Agenda.After(8000, () => machine.TryStart());
+    }
+
+    /// <summary>The tasks whose retries have ended while the message was waiting for further events.</summary>
+    private List<string> JustEnded(SchedulerProcess node)
+    {
+        const long MessageWaitsMs = 15_000;
+        return [.. _plan.Tasks.Select(static task => task.Name).Where(name =>
+            node.State.FindByName(name)?.LastRun is { Attempt: > 1 } run
+            && _cluster.NowMs - run.EndMs <= MessageWaitsMs)];
     }
 
     /// <summary>The plain count: it goes through all tasks, and reads only what their runs have stored.</summary>
