@@ -101,6 +101,8 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.FillAsync("Name", "tick");
         await _page.ClickAsync("Create task");
 
+        // The form has the word "succeeded" too.
+        await _page.Page.WaitForURLAsync("**/tasks/*");
         await _page.SeesAsync("succeeded");
         await _page.ClickAsync("Now");
         await _page.Page.Locator("#axis rect.ok").First.WaitForAsync();
