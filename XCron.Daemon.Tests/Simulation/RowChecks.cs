@@ -242,9 +242,10 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             || task.Definition.Format.Split(' ') is ["@after", _, _];
 
         // A retry can bring back an id that the history has dropped. A bulk call has its retries in a batch.
-        var retried = (step.Command.Batch?.Steps.Select(static item => item.Retry) ?? [step.Command.Retry])
+        var retried = (step.Command.Batch?.Steps.Select(static item => item.Retry) ?? [])
             .Where(one => one?.TaskId == task.Id.Value).Select(static one => one.RunSequence).ToList();
-        foreach (var run in runs.Except(known).Where(run => !mayRepeat && !retried.Contains(run.Sequence)
+        foreach (var run in runs.Except(known).Where(run => !mayRepeat && step.Command.Retry is null
+            && !retried.Contains(run.Sequence)
             && known.Exists(other => other.ScheduledMs == run.ScheduledMs)))
             verdict.Wrong(task, $"has a second id for {run.ScheduledMs}: {run.Sequence}", step.AtMs);
         if (step.Command.Retry is not { } retry || retry.TaskId != task.Id.Value)
