@@ -102,7 +102,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.ClickAsync("Create task");
 
         // The form has the word "succeeded" too.
-        await _page.Page.WaitForURLAsync("**/tasks/*");
+        await Expect(_page.Page.Locator("h1")).ToHaveTextAsync("tick");
         await _page.SeesAsync("succeeded");
         await _page.ClickAsync("Now");
         await _page.Page.Locator("#axis rect.ok").First.WaitForAsync();
