@@ -113,8 +113,8 @@ internal sealed class Expectations(ServiceRecord record)
     }
 
     /// <summary>
-    /// Whether the only node has died just after the run's outage, before the run had arrived. The node cannot know
-    /// afterwards that the service has not got it.
+    /// Whether the only node died just after the outage had ended, and before the service had received this run. After
+    /// its restart, the node cannot know if the request arrived. So it may wait for the timeout before it retries.
     /// </summary>
     private bool MayHaveBeenOnItsWay(WantedRun run) => record.DeadNodes.Exists(dead =>
         dead.ToMs - dead.FromMs >= ShortContactMs && !_work[run].Any(work => work.StartMs <= dead.FromMs)

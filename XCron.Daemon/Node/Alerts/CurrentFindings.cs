@@ -46,8 +46,8 @@ internal sealed class CurrentFindings(Func<Finding[]> find)
         && (found.Name == pending.Name.Text || found.Covers(pending.Name.Text));
 
     /// <summary>
-    /// An incident that has a lost contact as its cause is not sent again for that cause. So its first message must
-    /// name it, even if a later attempt has failed in another way by then.
+    /// Keeps the stored cause if it is a lost contact, such as a gateway that gave up. xcron reports that cause only
+    /// once for an incident. So the first message must name it, even if a newer attempt has another error.
     /// </summary>
     private static Finding WithLostContact(Finding current, Finding stored) =>
         LostContactMessages.LimitOf(stored.Detail) is { } limit && limit != LostContactMessages.LimitOf(current.Detail)

@@ -43,7 +43,7 @@ internal sealed class TurnOrder(
     // When this session became the owner of each shard. The rate of its queues is measured from then on.
     private readonly long[] _ownedSince = new long[ShardId.Count];
 
-    // A run that was due before this time is missed, because the node was not running.
+    // A run that was due before this time is a startup run: it came due while the node was down.
     private readonly long _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>When <see cref="Give"/> has more to hand out, unless something wakes the loop before.</summary>
@@ -170,8 +170,8 @@ internal sealed class TurnOrder(
             count = Math.Min(count, AllowedByQueue(ready, queueTurns, room));
         if (ready.Lane is not { } lane)
             return count;
-        if (count > 0 && HasMissedRun(readyQueues, ready))
-            count = AllowedAfterStart(lane, count);
+        if (count > 0 && HasStartupRun(readyQueues, ready))
+            count = AllowedAtStartup(lane, count);
         return lane.HasRetries
             ? AllowedByBudget(readyQueues, ready, lane, count)
             : AllowedByTarget(ready, lane, count, isAlone: ready.Count == readyQueues.Count);
@@ -200,16 +200,16 @@ internal sealed class TurnOrder(
         return Math.Min(byRate, Math.Min(bySlots, byMemory));
     }
 
-    private bool HasMissedRun(ReadyQueues readyQueues, ReadyQueue ready) =>
+    private bool HasStartupRun(ReadyQueues readyQueues, ReadyQueue ready) =>
         ready is { Key.Kind: ReadyKind.First, Due: > 0 } && readyQueues.FirstOf(ready).DueMs < _startMs;
 
     /// <summary>
-    /// Lets missed runs wait for the older runs of an outage. Otherwise, the start of a sale that has failed before a
+    /// Lets startup runs wait for the older runs of an outage. Otherwise, the start of a sale that has failed before a
     /// restart would overwrite its end.
     /// </summary>
-    private int AllowedAfterStart(Lane lane, int count)
+    private int AllowedAtStartup(Lane lane, int count)
     {
-        var allowed = Outages.TakeMissed(lane.Endpoint.Id, count, _startMs, NowMs);
+        var allowed = Outages.TakeStartupRuns(lane.Endpoint.Id, count, _startMs, NowMs);
         if (allowed < count)
             Wait(PollMs);
         return allowed;
@@ -272,7 +272,8 @@ internal sealed class TurnOrder(
     private int CountFirstAttempts(ReadyQueues readyQueues, ReadyQueue retries, CallbackEndpoint endpoint)
     {
         var first = readyQueues.Find(new ReadyKey(retries.Key.Queue, endpoint.Id, NeedsSlot: true, ReadyKind.First));
-        var isHeld = first is not null && HasMissedRun(readyQueues, first) && Outages.HoldsMissed(endpoint.Id, NowMs);
+        var isHeld = first is not null && HasStartupRun(readyQueues, first)
+            && Outages.HoldsStartupRuns(endpoint.Id, NowMs);
         var due = isHeld ? 0 : first?.Due ?? 0;
         var beingClaimed = endpoint.First.Turns;
         var waitingForSlot = Math.Max(0, endpoint.First.Open - endpoint.First.InFlight);

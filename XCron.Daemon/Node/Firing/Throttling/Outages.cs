@@ -47,14 +47,16 @@ internal sealed class Outages(ICapacityListener? listener = null)
         var busyMs = Math.Max(attempt.TookMs, run.EarliestRetryMs - endMs);
         lock (_gate)
         {
-            var host = FindOrAdd(_hosts, key.Host);
+            var (host, endpoint) = FindOrAdd(key);
             host?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
-            FindOrAdd(_endpoints, key.Endpoint, host)?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
-            _hasHistories = true;
+            endpoint?.Failed(run.FailingSinceMs, isFirstAttempt, endMs, busyMs);
         }
     }
 
-    /// <summary>Call this for each task that is read from the store.</summary>
+    /// <summary>
+    /// Call this for each task that is read from the store: after a start, and when the node gains shards. A run that
+    /// is read twice counts twice. That only spreads the turns after the outage over a longer time, at most 5 s.
+    /// </summary>
     public void Recall(TaskRecord task)
     {
         foreach (var run in task.Runs)
@@ -64,26 +66,25 @@ internal sealed class Outages(ICapacityListener? listener = null)
             var key = ServiceKey.Of(task.Definition);
             lock (_gate)
             {
-                var host = FindOrAdd(_hosts, key.Host);
+                var (host, endpoint) = FindOrAdd(key);
                 host?.Recall(run.FailingSinceMs, attempt.EndMs);
-                FindOrAdd(_endpoints, key.Endpoint, host)?.Recall(run.FailingSinceMs, attempt.EndMs);
-                _hasHistories = true;
+                endpoint?.Recall(run.FailingSinceMs, attempt.EndMs);
             }
         }
     }
 
-    /// <inheritdoc cref="OutcomeHistory.TakeMissed"/>
-    public int TakeMissed(EndpointId endpoint, int wanted, long startMs, long nowMs)
+    /// <inheritdoc cref="OutcomeHistory.TakeStartupRuns"/>
+    public int TakeStartupRuns(EndpointId endpoint, int wanted, long startMs, long nowMs)
     {
         lock (_gate)
-            return _endpoints.GetValueOrDefault(endpoint.Hash)?.TakeMissed(wanted, startMs, nowMs) ?? wanted;
+            return _endpoints.GetValueOrDefault(endpoint.Hash)?.TakeStartupRuns(wanted, startMs, nowMs) ?? wanted;
     }
 
-    /// <summary>Whether <see cref="TakeMissed"/> lets no run go at the moment.</summary>
-    public bool HoldsMissed(EndpointId endpoint, long nowMs)
+    /// <summary>Whether <see cref="TakeStartupRuns"/> lets no run go at the moment.</summary>
+    public bool HoldsStartupRuns(EndpointId endpoint, long nowMs)
     {
         lock (_gate)
-            return _endpoints.GetValueOrDefault(endpoint.Hash)?.HoldsMissed(nowMs) == true;
+            return _endpoints.GetValueOrDefault(endpoint.Hash)?.HoldsStartupRuns(nowMs) == true;
     }
 
     /// <summary>Returns whether the success ends an outage. It may be noted twice.</summary>
@@ -177,6 +178,14 @@ internal sealed class Outages(ICapacityListener? listener = null)
             if (Math.Abs(nowMs - history.LastFailureMs) > ForgetAfterMs)
                 histories.Remove(hash);
         }
+    }
+
+    /// <summary>Call this under the lock. A history is null if there is no room for it.</summary>
+    private (OutcomeHistory? Host, OutcomeHistory? Endpoint) FindOrAdd(ServiceKey key)
+    {
+        _hasHistories = true;
+        var host = FindOrAdd(_hosts, key.Host);
+        return (host, FindOrAdd(_endpoints, key.Endpoint, host));
     }
 
     private static OutcomeHistory? FindOrAdd(

@@ -21,7 +21,7 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
     /// <summary>A run is bad if a healthy one would fail so often with a smaller probability than this.</summary>
     private const double Improbable = 1e-4;
 
-    /// <summary>How long missed runs wait for the result of the one that was sent ahead of them.</summary>
+    /// <summary>How long startup runs wait for the result of the one that was sent ahead of them.</summary>
     private const long MaxProbeMs = 2000;
 
     /// <summary>After the last turn of an outage, its runs need this long to be claimed and sent.</summary>
@@ -45,16 +45,17 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
     private Outage _longest;
     private Outage _latest;
 
-    // When a missed run was sent ahead, to find out whether the outage from before the node's start still lasts.
+    // When a startup run was sent ahead, to find out whether the outage from before the node's start still lasts.
     private long _probeMs;
 
-    // Whether the log has shown an attempt here. Until then, all is from the stored runs.
+    // False until this node applies the result of an attempt. Before that, it knows only what Recall has noted.
     private bool _hasSeenAttempt;
 
     public long LastFailureMs { get; private set; }
 
     /// <summary>
-    /// Notes a stored run that is retrying. It counts as an outage that still lasts, unless the log has told more.
+    /// Notes a stored run that is retrying, and assumes that its outage still lasts. This does nothing once the node
+    /// has applied the result of an attempt, because that is newer.
     /// </summary>
     public void Recall(long failingSinceMs, long endMs)
     {
@@ -65,20 +66,20 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
     }
 
     /// <summary>
-    /// Returns how many missed runs may have their first attempt now. A run is missed if it was due before the node's
-    /// start. If there was an outage then, one run goes ahead. If that fails, the others may go too. If it succeeds,
-    /// they wait until the older runs of the outage have had their turns.
+    /// Returns how many startup runs may have their first attempt now. These are the runs that came due while the node
+    /// was down. If there was an outage before its start, one of them goes ahead. If that fails, the others may go too.
+    /// If it succeeds, they wait until the older runs of the outage have had their turns.
     /// </summary>
-    public int TakeMissed(int wanted, long startMs, long nowMs)
+    public int TakeStartupRuns(int wanted, long startMs, long nowMs)
     {
         var needsProbe = _downSinceMs != 0 && LastFailureMs < startMs && _probeMs == 0;
         if (!needsProbe)
-            return HoldsMissed(nowMs) ? 0 : wanted;
+            return HoldsStartupRuns(nowMs) ? 0 : wanted;
         _probeMs = nowMs;
         return 1;
     }
 
-    public bool HoldsMissed(long nowMs)
+    public bool HoldsStartupRuns(long nowMs)
     {
         var isProbeRecent = _probeMs <= nowMs && nowMs < _probeMs + MaxProbeMs;
         var awaitsProbe = isProbeRecent && _downSinceMs != 0 && LastFailureMs < _probeMs;
