@@ -29,14 +29,17 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
         var families = scope.NewFamilies(TaskProblems.RunsOutstanding);
         foreach (var task in scope.Find(ids))
         {
-            if (OfOutstanding(task) is not { } found)
+            // A full finding is costly, so only the example of each family gets one.
+            var view = scope.Tasks.ViewOf(task);
+            if (view.Outstanding.FirstOrDefault() is not { ScheduledMs: not 0 } oldest)
                 continue;
-            var sinceMs = found.Since?.UnixMs ?? scope.NowMs;
+            var causedBy = CauseOf(view, oldest.ScheduledMs).Kind;
+            var sinceMs = oldest.DeadlineMs != 0 ? oldest.DeadlineMs : scope.NowMs;
             families.Add(task.Id, task.Definition, new(sinceMs, IsProblem: true)
             {
-                Count = found.Count,
-                CausedBy = found.CausedBy,
-                Rank = (found.CausedBy is null ? 0 : 1, found.Run!.ScheduledTime.UnixMs),
+                Count = view.OutstandingCount,
+                CausedBy = causedBy,
+                Rank = (causedBy is null ? 0 : 1, oldest.ScheduledMs),
                 Traits = incidents.TraitsOf(task.Id),
             });
         }
@@ -258,7 +261,7 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
         if (_reports.OfOutstanding(view) is not { } run)
             return null;
 
-        var (kind, causeTask) = CauseOf(task, run);
+        var (kind, causeTask) = CauseOf(view, run.ScheduledTime.UnixMs);
         return Of(TaskProblems.RunsOutstanding, view, run, view.OutstandingCount) with
         {
             Count = view.OutstandingCount,
@@ -270,15 +273,15 @@ internal sealed class FailureFinder(ProblemScope scope, Finding[] causes)
     }
 
     /// <summary>The kind of the problem that keeps a run from being done, and the task of that problem.</summary>
-    private (string? Kind, TaskRecord? Task) CauseOf(TaskRecord task, TaskTime late)
+    private (string? Kind, TaskRecord? Task) CauseOf(TaskRunsView view, long timeMs)
     {
-        var timeMs = late.ScheduledTime.UnixMs;
+        var task = view.Task;
         var order = scope.Tasks.Order;
         if (Has(TaskProblems.BackfillStopped) && WaitsForBackfill(task, timeMs))
             return (TaskProblems.BackfillStopped.Name, order.FirstOf(task));
         if (Has(TaskProblems.TimesWaiting) && Backlog.Of(task, scope.Tasks, scope.NowMs) is { } backlog)
             return (TaskProblems.TimesWaiting.Name, backlog.Root.Task);
-        if (TaskFinder.CauseOf(late) is { } kind)
+        if (TaskFinder.CauseOf(_reports.Of(task, view.At(timeMs))) is { } kind)
             return (kind, null);
 
         // The run of this task, or of a step before it in its chain, may have failed for the same time.

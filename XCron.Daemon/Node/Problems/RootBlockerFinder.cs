@@ -81,7 +81,7 @@ internal sealed class RootBlockerFinder(ProblemScope scope)
             where backlog is not null
             let isProblem = backlog.NeedsPerson || IsLate(task) || IsInTrouble(backlog.Root.Task!)
             orderby backlog.NeedsPerson descending, isProblem descending, backlog.Root.ScheduledMs
-            let waiter = new Waiter(task, backlog.Root.Task, scope.Reports.Of(backlog, task), isProblem)
+            let waiter = new Waiter(task, backlog, isProblem)
             group waiter by (backlog.Root.Name, backlog.Root.Task?.Id, backlog.Time?.ScheduledMs) into sameBlocker
             select Of([.. sameBlocker]);
 
@@ -98,19 +98,20 @@ internal sealed class RootBlockerFinder(ProblemScope scope)
     private RootBlocker Of(Waiter[] all)
     {
         var first = all[0];
-        TaskRecord[] waiting = [.. from one in all where one.Root.Waiting > 0 select one.Task];
+        var root = scope.Reports.Of(first.Backlog, first.Task);
+        TaskRecord[] waiting = [.. from one in all where one.Backlog.Waiting > 0 select one.Task];
         var found = TaskProblems.TimesWaiting.About() with
         {
             Severity = Severity.Of(first.IsProblem),
-            CausedBy = TaskFinder.CauseOf(first.Root),
-            WaitsFor = first.Root with { Waiting = all.Sum(static one => one.Root.Waiting) },
+            CausedBy = TaskFinder.CauseOf(root),
+            WaitsFor = root with { Waiting = all.Sum(static one => one.Backlog.Waiting) },
             Tasks = Array.ConvertAll(waiting, FoundOf),
             Count = waiting.Length,
-            Since = first.Root.ScheduledTime,
+            Since = root.ScheduledTime,
         };
 
         // A blocker that is missing or belongs to another team has no name here.
-        var blocker = first.Blocker is { } task && scope.Shows(task.Id) ? task : null;
+        var blocker = first.Backlog.Root.Task is { } task && scope.Shows(task.Id) ? task : null;
         TaskRecord[] named = blocker is null ? waiting : [blocker, .. waiting];
         var isMuted = named.Length > 0 && Array.TrueForAll(named, static one => one.Definition.IsWithoutAlert);
         return new(blocker ?? first.Task, found, isMuted);
@@ -120,5 +121,5 @@ internal sealed class RootBlockerFinder(ProblemScope scope)
     /// <param name="IsMuted">Whether all tasks that it names have "alert": false.</param>
     private sealed record RootBlocker(TaskRecord Task, Finding Found, bool IsMuted);
 
-    private sealed record Waiter(TaskRecord Task, TaskRecord? Blocker, TaskTime Root, bool IsProblem);
+    private sealed record Waiter(TaskRecord Task, Backlog Backlog, bool IsProblem);
 }
