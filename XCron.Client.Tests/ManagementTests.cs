@@ -411,7 +411,7 @@ internal sealed class ManagementTests
             Throws.TypeOf<XCronException>().With.Message.EndsWith("lost"));
     }
 
-    [TestCase("011", Category = "Release")]
+    [TestCase("012", Category = "Release")]
     public async Task A_task_is_updated_on_the_server_of_the_previous_release(string release)
     {
         if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)

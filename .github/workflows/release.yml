@@ -1,4 +1,4 @@
-# Builds all files for a tag such as v0.12.0, and publishes them as a release. It also uploads them to each registry for
+# Builds all files for a tag such as v0.13.0, and publishes them as a release. It also uploads them to each registry for
 # which the repository has credentials. docs/internals/releasing.md lists these.
 # This workflow has never run on GitHub. It has only been checked with actionlint.
 name: release

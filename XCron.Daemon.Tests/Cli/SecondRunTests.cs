@@ -139,19 +139,6 @@ internal sealed partial class SecondRunTests : IAsyncDisposable
         Assert.That(answer.Reason, Is.EqualTo(ApiReason.ConcurrentChange));
     }
 
-    [Test]
-    public async Task Before_the_switch_a_run_is_started_as_in_the_previous_release()
-    {
-        using var world = new JobWorld(ClusterVersion.V011) { Respond = _world.Respond };
-        await world.CreateAsync("job", Soon, $"\"timezone\": \"UTC\", {Counted}");
-        await world.PassAsync(65);
-
-        var plan = (await world.OnJobAsync("runTask", "\"dry_run\": true")).GetProperty("plan");
-        await world.OnJobAsync("runTask", $"\"plan\": \"{plan}\"");
-
-        Assert.That(world.Calls.DistinctBy(static call => call.RunId).Count(), Is.EqualTo(2));
-    }
-
     [GeneratedRegex(@"xcron retry [\d-]+")]
     private static partial Regex RetryCommand();
 

@@ -129,18 +129,6 @@ internal sealed class DismissedPauseTests : IDisposable
         Assert.That((refused.Reason, SecondsOf("job")), Is.EqualTo(("limit_reached", "10 340")));
     }
 
-    [Test]
-    public async Task During_an_upgrade_the_dismissal_is_refused_as_by_the_previous_release()
-    {
-        using var world = new JobWorld(ClusterVersion.V011);
-        await world.CreateAsync("job", Every10, """ "paused": true """);
-        await world.PassAsync(15);
-
-        var answer = await world.PostAsync("dismissRun", $$"""{"name": "job", "scheduled_time": {{At(10)}} }""");
-
-        Assert.That(answer.Reason, Is.EqualTo("not_watched"));
-    }
-
     private string SecondsOf(string name) => string.Join(
         ' ',
         from call in _world.CallsOf(name)

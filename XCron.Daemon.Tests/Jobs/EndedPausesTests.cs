@@ -130,7 +130,7 @@ internal sealed class EndedPausesTests : IDisposable
     }
 
     [Test]
-    public async Task During_an_upgrade_a_second_pause_replaces_one_with_an_end_as_the_previous_release_does()
+    public async Task In_a_log_from_before_0_12_a_second_pause_replaces_one_with_an_end()
     {
         using var world = new JobWorld(ClusterVersion.V011);
         await world.CreateAsync("job", Every10);

@@ -100,17 +100,6 @@ internal sealed class PausedQueueTests
         Assert.That(await world.StateAsync("job"), Is.EqualTo(switches ? "running" : "failed"));
     }
 
-    [Test]
-    public async Task A_backup_with_such_times_waits_for_the_switch()
-    {
-        using var old = await FailAndPauseAsync();
-        using var world = new JobWorld(ClusterVersion.V011);
-
-        await world.PostAsync("import", await old.BackupAsync());
-
-        Assert.That(world.Tasks.Queues.Count, Is.Zero);
-    }
-
     private static async Task<JobWorld> FailAndPauseAsync(
         string format = "+1s", string options = Options, ClusterVersion version = ClusterVersions.Newest)
     {

@@ -14,7 +14,7 @@ internal sealed partial record Release(string Name, ClusterVersion Version, stri
     /// </summary>
     public static async Task<Release> PreviousAsync()
     {
-        var (name, variable) = ("0.11", "XCRON_TEST_SERVER_011");
+        var (name, variable) = ("0.12", "XCRON_TEST_SERVER_012");
         var server = Environment.GetEnvironmentVariable(variable);
         if (string.IsNullOrEmpty(server))
             Assert.Ignore($"needs a server of xcron {name} in {variable}; .ci/released-server builds one");

@@ -13,6 +13,7 @@ internal sealed class ReleaseTests
     [TestCase("xcron 0.9.0+7cccc929\n", "0.9", ClusterVersion.V09)]
     [TestCase("xcron 0.10.0\n", "0.10", ClusterVersion.V09)]
     [TestCase("xcron 0.11.0\n", "0.11", ClusterVersion.V011)]
+    [TestCase("xcron 0.12.0\n", "0.12", ClusterVersion.V012)]
     public void A_release_has_the_newest_cluster_version_up_to_its_number(
         string said, string name, ClusterVersion version) =>
         Assert.That(Release.Of(said, Program), Is.EqualTo(new Release(name, version, Program)));

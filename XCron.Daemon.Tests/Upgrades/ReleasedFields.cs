@@ -18,7 +18,7 @@ internal sealed class ReleasedFields(string recording, int counters)
         .ToLookup(static parts => parts[0], static parts => JsonNode.Parse(parts[2])!.AsObject());
 
     /// <summary>What the previous release knows.</summary>
-    public static ReleasedFields OfFloor { get; } = new("0.11.0", counters: 14);
+    public static ReleasedFields OfFloor { get; } = new("0.12.0", counters: 14);
 
     public bool Has(FieldDescriptor field) => ValueOf(field) is not null;
 

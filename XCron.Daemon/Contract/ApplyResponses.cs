@@ -159,7 +159,6 @@ internal sealed record LeftOutRuns
     public const string Dismissed = "dismissed";
     public const string Paused = "paused";
     public const string Retrying = "retrying";
-    public const string Backoff = "backoff";
     public const string Periodic = "periodic";
     public const string Expired = "expired";
     public const string Forgotten = "forgotten";
@@ -167,7 +166,7 @@ internal sealed record LeftOutRuns
     public const string NoRoom = "no_room";
 
     [Description(
-        $"{Dismissed}, {Paused}, {Retrying}, {Backoff}, {Periodic}, {Expired}, {Forgotten}, {NotShown}, {NoRoom}, or a "
+        $"{Dismissed}, {Paused}, {Retrying}, {Periodic}, {Expired}, {Forgotten}, {NotShown}, {NoRoom}, or a "
         + "caution.")]
     public required string Reason { get; init; }
 

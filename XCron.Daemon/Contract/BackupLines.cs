@@ -11,10 +11,10 @@ internal static class BackupLines
     public const string Name = "xcron-backup";
 
     /// <summary>Raise this when a release writes something that the release before it cannot read.</summary>
-    public const int Version = 7;
+    public const int Version = 8;
 
     /// <summary>What a cluster writes during a rolling upgrade, so that the previous release can restore it.</summary>
-    public const int FloorVersion = 6;
+    public const int FloorVersion = 7;
 
     public const string FirstKey = "format";
     public const string LastKey = "end";

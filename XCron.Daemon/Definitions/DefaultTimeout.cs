@@ -18,13 +18,4 @@ internal static class DefaultTimeout
         ScheduleParse.Parsed { Schedule: var schedule } => Math.Clamp(Frequency.ShortestGapMs(schedule), MinMs, MaxMs),
         _ => MinMs,
     };
-
-    /// <summary>The same as a node of 0.11 computes it. The new defaults begin when all nodes know them.</summary>
-    public static long OfPeriodicBeforeSwitch(string format, bool hasQueue)
-    {
-        const long HourMs = 3_600_000;
-        var isRare = ScheduleParser.Parse(format, "UTC", 0) is ScheduleParse.Parsed { Schedule: var schedule }
-            && Frequency.ShortestGapMs(schedule) >= HourMs;
-        return isRare && !hasQueue ? MaxMs : MinMs;
-    }
 }

@@ -62,11 +62,11 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
     }
 
     /// <summary>Completes the fields of a create or an update. Returns the error, or null.</summary>
-    public ApiError? Fill(ref TaskDraft task, ClusterVersion version)
+    public ApiError? Fill(ref TaskDraft task)
     {
         var isPeriodic = task.Type == TaskType.Periodic;
         if (LeavesOut(in task, TaskFields.Timeout))
-            task.Set(TaskFields.Timeout, TimeoutMsOf(in task, version));
+            task.Set(TaskFields.Timeout, TimeoutMsOf(in task));
         if (task.IsSet(TaskFields.JobTimeout) && LeavesOut(in task, TaskFields.MustReport))
             task.Set(TaskFields.MustReport, JudgesResponse(in task) ? 0 : 1);
 
@@ -79,18 +79,14 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
     private static bool JudgesResponse(in TaskDraft task) =>
         task.IsSet(TaskFields.Expect) || task.IsSet(TaskFields.OkStatus);
 
-    private long TimeoutMsOf(in TaskDraft task, ClusterVersion version)
+    private long TimeoutMsOf(in TaskDraft task)
     {
-        // A node of 0.11 would take a repeated create for a different task, if that had another default.
-        var isUpgraded = version.Has(Rule.LostContact);
         if (task.IsSet(TaskFields.JobTimeout))
             return DefaultTimeout.MinMs;
         if (task.Type != TaskType.Periodic)
-            return isUpgraded ? DefaultTimeout.OneTimeMs : DefaultTimeout.MinMs;
+            return DefaultTimeout.OneTimeMs;
 
         var format = FormatOfChain(_formats.Of(task.Bytes(TaskFields.Format)));
-        if (!isUpgraded)
-            return DefaultTimeout.OfPeriodicBeforeSwitch(format, hasQueue: task.IsSet(TaskFields.Queue));
         if (_lastTimeout is { } last && last.Format == format)
             return last.TimeoutMs;
         var timeoutMs = DefaultTimeout.OfPeriodic(format);

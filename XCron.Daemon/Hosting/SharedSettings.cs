@@ -86,7 +86,7 @@ internal sealed class SharedSettings(XCronOptions started)
         Add(Settings.ProxyHosts.Label, options.Get(Settings.ProxyHosts).Select(static host => host.Text));
         Add(Settings.HandOver.Label, [options.Get(Settings.HandOver).ToString()]);
 
-        // Nodes of 0.11 send this name, and not the label.
+        // Nodes of 0.12 send this name, and not the label.
         Add("default_retry_for", [options.DefaultRetryFor.ToString()]);
         AddSecret(Settings.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
         AddSecret(Settings.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);

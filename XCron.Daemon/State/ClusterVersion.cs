@@ -37,17 +37,20 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.12.</summary>
     V012 = 9,
+
+    /// <summary>xcron 0.13.</summary>
+    V013 = 10,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V012;
+    public const ClusterVersion Newest = ClusterVersion.V013;
 
     /// <summary>
     /// The version of the previous release. Below it, a node only replays the log and raises the version.
     /// </summary>
-    public const ClusterVersion Floor = ClusterVersion.V011;
+    public const ClusterVersion Floor = ClusterVersion.V012;
 
     /// <summary>Every log begins with the oldest version.</summary>
     public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
@@ -67,6 +70,7 @@ internal static class ClusterVersions
         ClusterVersion.V09 => "0.9",
         ClusterVersion.V011 => "0.11",
         ClusterVersion.V012 => "0.12",
+        ClusterVersion.V013 => "0.13",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -350,4 +350,10 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// failing.
     /// </summary>
     public static Rule DismissalsOfQueuedTimes => new(ClusterVersion.V012);
+
+    /// <summary>
+    /// After a lost contact, the whole task waits until the timeout is over, and the run gets one more attempt even if
+    /// the next run is due or retry.for has ended. Before, only that run waited, and the next run ended it.
+    /// </summary>
+    public static Rule TasksWaitOutLostCalls => new(ClusterVersion.V013);
 }

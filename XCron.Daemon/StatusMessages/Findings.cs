@@ -28,7 +28,7 @@ internal static class Findings
     public const string OfDisk = "disk";
     public const string OfMemory = "memory";
 
-    /// <summary>The detail of node_not_ready during an orderly stop. Nodes of 0.11 report the same word.</summary>
+    /// <summary>The detail of node_not_ready during an orderly stop. Nodes of 0.12 report the same word.</summary>
     public const string Stopping = "stopping";
 
     /// <summary>The detail of certificate_expiring for the authority of the nodes.</summary>

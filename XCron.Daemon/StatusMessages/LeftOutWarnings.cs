@@ -35,10 +35,6 @@ internal static class LeftOutWarnings
                 + "(--state retrying).",
                 "已排除仍在重试的 {1} 次执行。要忽略它们，请加上筛选条件 state=retrying。",
                 runs, count),
-            LeftOutRuns.Backoff => new(
-                "Left out, because their next attempt has a fixed time: {0}. xcron sends it by itself.",
-                "已排除下一次尝试时间已定的 {1} 次执行，xcron 会自动发送。",
-                runs, count),
             LeftOutRuns.Periodic => new(
                 "Left out: {0}. To dismiss their runs too, add until (--until).",
                 "已排除 {1} 个周期任务。要一并忽略它们的执行，请加上 until。",

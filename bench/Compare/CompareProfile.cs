@@ -8,7 +8,7 @@ namespace bench.Compare;
 internal static class CompareProfile
 {
     private const string Usage = "usage: compare [--only REGEX] [--turns N] [--server PATH] [--against PATH]";
-    private const string PreviousRelease = "0.11";
+    private const string PreviousRelease = "0.12";
     private const string Folder = "artifacts/compare";
 
     /// <summary>Each has one turn of its own, and most are shorter than by default.</summary>

@@ -7,7 +7,7 @@
   <!-- "mvn -f all.xml install" builds and installs both libraries. -->
   <groupId>xcron</groupId>
   <artifactId>xcron-all</artifactId>
-  <version>0.12.0</version>
+  <version>0.13.0</version>
   <packaging>pom</packaging>
 
   <modules>

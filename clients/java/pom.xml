@@ -6,7 +6,7 @@
 
   <groupId>xcron</groupId>
   <artifactId>xcron-client</artifactId>
-  <version>0.12.0</version>
+  <version>0.13.0</version>
   <name>xcron client</name>
   <description>Schedules HTTP callbacks with xcron, and receives them in any web framework.</description>
 
@@ -170,7 +170,7 @@
           <plugin>
             <groupId>org.sonatype.central</groupId>
             <artifactId>central-publishing-maven-plugin</artifactId>
-            <version>0.12.0</version>
+            <version>0.13.0</version>
             <extensions>true</extensions>
           </plugin>
         </plugins>

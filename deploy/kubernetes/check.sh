@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the manifest and the chart through the life of a cluster: install, upgrade from 0.11, upgrade with a pod down,
+# Takes the manifest and the chart through the life of a cluster: install, upgrade from 0.12, upgrade with a pod down,
 # growth, a new shared secret, recovery and a total loss. The control plane is real. kubelet.mjs runs the pods as
 # processes. Everything runs in a network of its own.
 #   sudo bash deploy/kubernetes/check.sh [SERVER]
@@ -11,7 +11,7 @@ here="$(realpath "$(dirname "${BASH_SOURCE[0]}")")"
 root="$(realpath "$here/../..")"
 if [ "$$" -ne 1 ]; then
   exec unshare --net --pid --mount-proc --fork --kill-child bash "$here/check.sh" \
-    "$(realpath "${1:-$root/xcron_server}")" "$(bash "$root/.ci/released-server" 0.11)"
+    "$(realpath "${1:-$root/xcron_server}")" "$(bash "$root/.ci/released-server" 0.12)"
 fi
 
 # shellcheck source=deploy/kubernetes/control-plane.sh
@@ -116,18 +116,18 @@ plain_manifest() {
   say "the plain manifest runs only with keys, and the command line works in a pod"
 }
 
-upgrade_from_011() {
+upgrade_from_012() {
   release=jobs name=jobs
-  git -C "$root" archive aeb5fcc18518 deploy/helm/xcron | tar -x
-  helm install jobs deploy/helm/xcron --set image=xcron:0.11,keys.sharedSecret=first --set "keys.apiKeys={$api_key}" \
+  git -C "$root" archive 4053dd36be64 deploy/helm/xcron | tar -x
+  helm install jobs deploy/helm/xcron --set image=xcron:0.12,keys.sharedSecret=first --set "keys.apiKeys={$api_key}" \
     > /dev/null
-  eventually "three pods of 0.11" has_rolled 3
+  eventually "three pods of 0.12" has_rolled 3
   curl --fail --silent --noproxy '*' --header "X-Api-Key: $key" --output /dev/null \
     "http://$(kubectl get pod jobs-0 --output 'jsonpath={.status.podIP}'):8000/xcron/createTask" \
     --json '{"type": 1, "name": "pay/night", "format": "0 1 * * *", "callback": {"url": "http://pay.invalid/night"}}'
   upgrade --set image=xcron:local
   is_well 3
-  say "an installed 0.11 is upgraded"
+  say "an installed 0.12 is upgraded"
 }
 
 upgrade_with_a_pod_down() {
@@ -244,12 +244,12 @@ lose_everything() {
 server=("$1")
 if [[ "$1" == *.dll ]]; then server=(dotnet "$1"); fi
 add_image xcron:local "$1"
-add_image xcron:0.11 "$2"
+add_image xcron:0.12 "$2"
 key="$(openssl rand -hex 32)"
 api_key="admin:sha256:$(printf %s "$key" | sha256sum | cut -c 1-64)"
 start_cluster "$here/kubelet.mjs"
 plain_manifest
-upgrade_from_011
+upgrade_from_012
 upgrade_with_a_pod_down
 new_shared_secret
 grow_and_shrink

@@ -22,7 +22,7 @@ metadata:
     app: xcron
     app.kubernetes.io/instance: xcron
     app.kubernetes.io/name: xcron
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   maxUnavailable: 1
   selector:
@@ -36,7 +36,7 @@ metadata:
     app: xcron
     app.kubernetes.io/instance: xcron
     app.kubernetes.io/name: xcron
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   selector: {app: xcron}
   ports:
@@ -51,7 +51,7 @@ metadata:
     app: xcron
     app.kubernetes.io/instance: xcron
     app.kubernetes.io/name: xcron
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -68,7 +68,7 @@ metadata:
     app: xcron
     app.kubernetes.io/instance: xcron
     app.kubernetes.io/name: xcron
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   serviceName: xcron-peers
   replicas: 3
@@ -83,7 +83,7 @@ spec:
         app: xcron
         app.kubernetes.io/instance: xcron
         app.kubernetes.io/name: xcron
-        app.kubernetes.io/version: 0.12.0
+        app.kubernetes.io/version: 0.13.0
     spec:
       terminationGracePeriodSeconds: 90
       securityContext:

@@ -63,7 +63,7 @@ internal sealed class MatchingRepair(Invocation cli, string action, JsonObject f
     /// dismissed, or wait for a pause or a backoff, or are those of periodic tasks, which need --until.
     /// </summary>
     private static bool IsLeftIncomplete(LeftOutRuns left) =>
-        left.Reason is not (LeftOutRuns.Dismissed or LeftOutRuns.Periodic or LeftOutRuns.Paused or LeftOutRuns.Backoff);
+        left.Reason is not (LeftOutRuns.Dismissed or LeftOutRuns.Periodic or LeftOutRuns.Paused);
 
     private static JsonObject JsonOf(ChangeTasksResponse outcome) => new()
     {

@@ -209,9 +209,7 @@ internal sealed class Reconciler
 
     private async Task ProposeAsync(Change change)
     {
-        // Members of 0.11 cannot replace an incident in one command.
-        var replaces = change.Step == Step.Replace && Tasks.Version.Has(Rule.AtomicIncidents);
-        if (change.Step is Step.Replace or Step.End or Step.EndQuietly && !replaces)
+        if (change.Step is Step.End or Step.EndQuietly)
         {
             // The all-clear of the kind Finding is worded from its detail. That of the others says how they have ended.
             var keepsDetail = change.Key.Kind == IncidentKind.Finding || change.Step != Step.End;
@@ -231,6 +229,7 @@ internal sealed class Reconciler
 
         if (change.Step is Step.Begin or Step.Update or Step.Replace)
         {
+            var replaces = change.Step == Step.Replace;
             await _replica.ProposeAsync(
                 StoredFindings.EncodeReport(change.Found, change.Key, change.Share, _scope.NowMs, replaces));
         }

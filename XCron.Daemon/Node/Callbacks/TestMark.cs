@@ -15,8 +15,7 @@ internal static class TestMark
         CallbackRequest.HasHeader(definition, Header)
         && response.Headers.NonValidated.TryGetValues(Header, out var values) && values.Contains("skipped");
 
-    /// <summary>Returns a copy with the header, or the definition itself if a node of 0.11 has added it.</summary>
-    public static TaskDefinition AddTo(TaskDefinition definition) => CallbackRequest.HasHeader(definition, Header)
-        ? definition
-        : new TaskDefinition(definition) { Headers = { new Header { Name = Header, Value = "true" } } };
+    /// <summary>Returns a copy with the header.</summary>
+    public static TaskDefinition AddTo(TaskDefinition definition) =>
+        new(definition) { Headers = { new Header { Name = Header, Value = "true" } } };
 }

@@ -11,14 +11,11 @@ namespace XCron.Daemon.Node.Overview;
 /// </summary>
 internal sealed class TaskIncidentIds(ITaskReader tasks, IncidentKind kind)
 {
-    // Before this rule, the applier counted such tasks in an incident of its own.
-    private readonly bool _areOthersUnreported = tasks.Version.Has(Rule.FamiliesShareIncidents);
-
     /// <summary>When the incident of each task began.</summary>
     public Dictionary<TaskId, long> BeganMs { get; } = tasks.OpenIncidents.Where(incident => incident.Kind == kind)
         .ToDictionary(static incident => new TaskId((long)incident.Subject), static incident => incident.BeganMs);
 
     /// <summary>For a task that needs an alert.</summary>
     public IncompleteTraits TraitsOf(TaskId task) =>
-        _areOthersUnreported && !BeganMs.ContainsKey(task) ? IncompleteTraits.WithoutIncident : IncompleteTraits.None;
+        BeganMs.ContainsKey(task) ? IncompleteTraits.None : IncompleteTraits.WithoutIncident;
 }

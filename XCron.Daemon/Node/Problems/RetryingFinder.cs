@@ -110,8 +110,6 @@ internal static class RetryingFinder
             || scope.Tasks.Find(family.Example.Task) is not { } task || AttemptFailure.MayWorkUntilMs(task, last) != 0)
             return null;
 
-        var command = CommandLines.Retry(RunId.Format(task.Id, last.Sequence));
-        var mayHasten = task.Definition.RetryForMs != 0 || scope.Tasks.Version.Has(Rule.RunsByHandOnce);
-        return mayHasten ? new() { Action = OtherActions.TryNow, Command = command } : null;
+        return new() { Action = OtherActions.TryNow, Command = CommandLines.Retry(RunId.Format(task.Id, last.Sequence)) };
     }
 }

@@ -6,7 +6,7 @@
 
   <groupId>xcron</groupId>
   <artifactId>xcron-spring</artifactId>
-  <version>0.12.0</version>
+  <version>0.13.0</version>
   <name>xcron for Spring</name>
   <description>Turns annotated methods of Spring beans into tasks of xcron.</description>
 
@@ -207,7 +207,7 @@
           <plugin>
             <groupId>org.sonatype.central</groupId>
             <artifactId>central-publishing-maven-plugin</artifactId>
-            <version>0.12.0</version>
+            <version>0.13.0</version>
             <extensions>true</extensions>
           </plugin>
         </plugins>

@@ -325,7 +325,7 @@ internal sealed class FileImport(
         if (error is null && first.Version > BackupLines.FloorVersion)
         {
             error = await state.RefuseUntilUpgradedAsync(
-                Rule.QueuesStopRetryTime, ImportRefusals.NewestBackup, CancellationToken.None);
+                Rule.TasksWaitOutLostCalls, ImportRefusals.NewestBackup, CancellationToken.None);
         }
 
         _backupCounts = error is null ? new() : null;

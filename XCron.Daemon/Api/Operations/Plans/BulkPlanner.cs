@@ -27,7 +27,7 @@ internal sealed class BulkPlanner(StateAccess state, Intent intent, AuditNotes? 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly int MaxWaiting = Math.Max(100_000, Plan.MaxItems);
 
-    private readonly BulkWriter _writer = new(state.Replica, state.Tasks.Version, intent.Action.IsForTasks());
+    private readonly BulkWriter _writer = new(state.Replica, intent.Action.IsForTasks());
     private readonly List<(BulkItem Item, RepairVerdict Why)> _waiting = [];
 
     // Whether the first pass is over, so that every item that is judged now has waited.

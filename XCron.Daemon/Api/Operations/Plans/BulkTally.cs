@@ -89,8 +89,6 @@ internal sealed class BulkTally(StateAccess state)
             LeaveOut(reason, verdict.Runs);
         else if (verdict is { Error: { } error, Outcome: not RepairOutcome.Settled, Code: not ResultCode.UnknownTask })
             CountRefusal(item, error);
-        else if (verdict.Outcome == RepairOutcome.Known && IsStillWaiting(item))
-            LeaveOut(LeftOutRuns.Backoff, 1);
     }
 
     public void LeaveOut(string reason, long count)
@@ -150,13 +148,4 @@ internal sealed class BulkTally(StateAccess state)
         var isFirst = !isOneOfSeveral || _counted.Add((id, isRefused));
         return (new() { TaskId = id.ToString(), Name = ResponseValue.OrNull(task?.Definition.Name ?? "") }, isFirst);
     }
-
-    /// <summary>
-    /// Whether the run still waits for the same attempt. Before the cluster version 0.12, a retry does not bring one of
-    /// the max_attempts of a periodic task forward.
-    /// </summary>
-    private bool IsStillWaiting(BulkItem item) =>
-        item.Seen is { Open.IsRetrying: true } seen
-        && state.Tasks.Find(item.Task)?.Runs.Find(seen.Sequence) is { IsRetrying: true } run
-        && run.Attempt == seen.Attempt;
 }

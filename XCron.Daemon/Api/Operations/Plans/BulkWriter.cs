@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Planning.Repairs;
@@ -14,7 +13,7 @@ namespace XCron.Daemon.Api.Operations.Plans;
 /// pass between them.
 /// </summary>
 /// <param name="isForTasks">Whether they are deletes, pauses or resumes. The others are repairs.</param>
-internal sealed class BulkWriter(IReplica replica, ClusterVersion version, bool isForTasks)
+internal sealed class BulkWriter(IReplica replica, bool isForTasks)
 {
     /// <summary>A run by hand can have a body, so the number of commands does not limit their size.</summary>
     private const int MaxBatchBytes = 256 * 1024;
@@ -27,34 +26,11 @@ internal sealed class BulkWriter(IReplica replica, ClusterVersion version, bool 
     /// because no task can follow or need a task without a name.
     /// </param>
     /// <param name="count">Gets each command that the log has decided.</param>
-    public async Task<ApiError?> WriteAsync(BulkCommand[] commands, Action<BulkCommand, ItemResult> count)
-    {
-        if (!isForTasks && !version.Has(Rule.RepairsInBatches))
-            return await WriteEachAsync(commands, count);
-        return await WriteBatchAsync(
+    public async Task<ApiError?> WriteAsync(BulkCommand[] commands, Action<BulkCommand, ItemResult> count) =>
+        await WriteBatchAsync(
             Array.FindAll(commands, static command => command.Expected is null), isAtomic: false, count)
-            ?? await WriteBatchAsync(
-                Array.FindAll(commands, static command => command.Expected != null), isAtomic: true, count);
-    }
-
-    /// <summary>Members of 0.11 take no batch of repairs. Concurrent commands share a few log entries.</summary>
-    private async Task<ApiError?> WriteEachAsync(BulkCommand[] commands, Action<BulkCommand, ItemResult> count)
-    {
-        var outcomes = await Task.WhenAll(
-            commands.Select(async command => await replica.ProposeAsync(command.Verdict.Command!.ToByteArray())));
-
-        // An unknown outcome wins over a rejection, because its command may have been applied.
-        ProposeOutcome? failed = null;
-        foreach (var (command, outcome) in commands.Zip(outcomes))
-        {
-            if (outcome is ProposeOutcome.Applied applied)
-                count(command, ItemResult.OfRepair(command.Verdict.Command!, applied.Result));
-            else if (failed is not ProposeOutcome.Unknown)
-                failed = outcome;
-        }
-
-        return failed is null ? null : WriteOutcome.Of(failed);
-    }
+        ?? await WriteBatchAsync(
+            Array.FindAll(commands, static command => command.Expected != null), isAtomic: true, count);
 
     /// <summary>
     /// Only an atomic batch can have expectations, and the log refuses it as a whole. So a refused batch is halved

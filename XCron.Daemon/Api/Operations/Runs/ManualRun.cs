@@ -61,13 +61,11 @@ internal sealed class ManualRun(StateAccess state, TaskRecord task, RunTaskOpera
             && !WillNeverBeDue(command.NowMs))
             command.NowMs--;
         command.OffSchedule = WillNeverBeDue(command.ScheduledMs);
-        if (state.Tasks.Version.Has(Rule.RunsByHandOnce))
-        {
-            // Each run of a task with @manual is a job of its own.
-            command.Alone = IsSameWork && !request.AllowsExtra && !task.Definition.IsManual;
-            if (request.IsForNow && SetPlannedTime() is { } outdated)
-                return outdated;
-        }
+
+        // Each run of a task with @manual is a job of its own.
+        command.Alone = IsSameWork && !request.AllowsExtra && !task.Definition.IsManual;
+        if (request.IsForNow && SetPlannedTime() is { } outdated)
+            return outdated;
 
         var check = new RepairCheck(state.Tasks, _view, state.NowMs);
         var verdict = _repeated is not null ? check.OfRepetition(command, _repeated)

@@ -20,7 +20,7 @@ internal static class PausedTimes
     /// </summary>
     public static DismissedDue? Dismiss(StateAccess state, TaskRecord task, DismissRun command)
     {
-        if (task.IsWatched || !AreHeld(state, task) || !state.Tasks.Version.Has(Rule.WaitingTimesAreDismissed))
+        if (task.IsWatched || !AreHeld(state, task))
             return null;
 
         var firstMs = command.ScheduledMs;

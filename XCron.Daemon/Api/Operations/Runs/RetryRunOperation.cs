@@ -198,7 +198,7 @@ internal sealed class RetryRunOperation(StateAccess state, ApiSettings settings,
 
         // A run that waits for its own next attempt is not lost, and one without room is counted as remaining.
         var leftOut = Array.FindAll(
-            tally.LeftOut, static left => left.Reason is not (LeftOutRuns.NoRoom or LeftOutRuns.Backoff));
+            tally.LeftOut, static left => left.Reason != LeftOutRuns.NoRoom);
         return new ChangeResponse
         {
             TaskId = view.Task.Id.ToString(),

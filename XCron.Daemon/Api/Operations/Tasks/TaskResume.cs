@@ -31,7 +31,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         if (record is { Definition.Type: TaskType.OneShot, Runs.IsEmpty: true, QueuedDueMs: 0, IsWatched: false }
             && record.NextDueMs > nowMs)
         {
-            return new(NewCommand(record, state, nowMs));
+            return new(NewCommand(record, nowMs));
         }
 
         var resume = Plan(record, state, settings, nowMs);
@@ -79,22 +79,20 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             : [];
     }
 
-    private static ResumeTask NewCommand(TaskRecord record, StateAccess state, long nowMs)
+    private static ResumeTask NewCommand(TaskRecord record, long nowMs) => new()
     {
-        var resume = new ResumeTask
-        {
-            TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs, PauseMs = record.Pause?.TimeMs ?? 0,
-        };
+        TaskId = record.Id.Value,
+        Revision = record.Revision,
+        NowMs = nowMs,
+        PauseMs = record.Pause?.TimeMs ?? 0,
 
         // A second pause keeps the time of the first, so only the end shows it.
-        if (state.Tasks.Version.Has(Rule.PausesAreKept))
-            resume.PauseUntilMs = record.Pause?.UntilMs ?? 0;
-        return resume;
-    }
+        PauseUntilMs = record.Pause?.UntilMs ?? 0,
+    };
 
     private static TaskResume Plan(TaskRecord record, StateAccess state, ApiSettings settings, long nowMs)
     {
-        var resume = NewCommand(record, state, nowMs);
+        var resume = NewCommand(record, nowMs);
         var spec = record.Definition.Spec;
         var isPeriodicWithoutDue = spec.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
         var hasUsedAllRuns = spec.MaxRuns != 0 && record.CountedRuns >= spec.MaxRuns;

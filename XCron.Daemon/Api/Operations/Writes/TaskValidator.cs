@@ -177,7 +177,7 @@ internal sealed class TaskValidator(
         ?? OrderOptions.Check(in task)
         ?? (task.Has(TaskFields.RenamedFrom) ? RenameOutsideApply : null)
         ?? CheckMustReport(in task)
-        ?? _defaults.Fill(ref task, state.Tasks.Version);
+        ?? _defaults.Fill(ref task);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);

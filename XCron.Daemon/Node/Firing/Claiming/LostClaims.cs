@@ -39,7 +39,7 @@ internal sealed class LostClaims
     /// </summary>
     public void WaitOutIfAtWork(TaskRecord record, ClaimRun claim, long nowMs, ClusterVersion version)
     {
-        if (claim.Action is not (ClaimAction.Reclaim or ClaimAction.GiveUp) || !version.Has(Rule.LostContact))
+        if (claim.Action is not (ClaimAction.Reclaim or ClaimAction.GiveUp))
             return;
         if (FindSent(record, claim) is not { Job: null } run || !ClaimRules.MaySendAgain(record, run))
             return;

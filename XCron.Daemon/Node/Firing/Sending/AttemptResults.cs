@@ -110,7 +110,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         };
         if (!answer.IsFinal)
             result.RetryAtMs = retries.RetryAtMs(definition, latest, failed, tasks.Version, tasks.HasFallback(latest));
-        if (result.RetryAtMs != 0 && definition.RetryForMs != 0 && job is null && tasks.Version.Has(Rule.LostContact))
+        if (result.RetryAtMs != 0 && definition.RetryForMs != 0 && job is null)
         {
             var askedMs = failed.EndMs + Math.Min(failed.RetryAfterMs, RetryPolicy.MaxRetryAfterMs);
             result.EarliestRetryMs = Math.Max(failed.OverMs(latest), askedMs);

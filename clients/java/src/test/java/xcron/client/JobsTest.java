@@ -46,8 +46,8 @@ public class JobsTest {
     }
 
     @Test
-    public void aServerOf011ShowsTheDetailsOfARun() throws Exception {
-        checkDetails("XCRON_TEST_SERVER_011");
+    public void aServerOf012ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_012");
     }
 
     @Test

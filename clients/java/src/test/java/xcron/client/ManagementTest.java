@@ -345,8 +345,8 @@ public class ManagementTest {
     }
 
     @Test
-    public void aTaskIsUpdatedOnAServerOf011() throws Exception {
-        try (Nodes old = new Nodes("XCRON_TEST_SERVER_011", FOLDER.newFolder(), 1)) {
+    public void aTaskIsUpdatedOnAServerOf012() throws Exception {
+        try (Nodes old = new Nodes("XCRON_TEST_SERVER_012", FOLDER.newFolder(), 1)) {
             XCronClient oldClient = XCronClient.create(old.options().callbackUrl("http://shop.test").build());
 
             oldClient.schedule(cron("old").title("before").build());
