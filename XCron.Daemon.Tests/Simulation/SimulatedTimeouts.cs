@@ -1,3 +1,4 @@
+using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Firing.Claiming;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -14,7 +15,7 @@ internal sealed record SimulatedTimeouts(int Stretch)
 
     public TimeSpan Owner => TimeSpan.FromMilliseconds(2000L * Stretch);
 
-    public TimeSpan Drain => TimeSpan.FromMilliseconds(70_000L * Stretch);
+    public TimeSpan Drain => Settings.DrainTimeout.Default * Stretch;
 
     public TimeSpan Look => TimeSpan.FromMilliseconds(1000L * Stretch);
 

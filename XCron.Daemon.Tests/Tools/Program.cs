@@ -19,6 +19,9 @@ internal static class Program
                 return command.Run();
             case ["gateways", var first, var count]:
                 return SeedsCommand.Run(GatewayStory.Judge, first, count);
+            case ["grid", _] or ["grid", _, _]:
+                GridCommand.Run(seed: args[1], pattern: args.ElementAtOrDefault(2) ?? "");
+                return 0;
             case ["crowds", var first, var count]:
                 return SeedsCommand.Run(CrowdStory.Judge, first, count);
             case ["fuzz", .. var options] when FuzzCommand.Parse(options) is { } command:
@@ -39,6 +42,7 @@ internal static class Program
                 await Console.Error.WriteLineAsync(SimulateCommand.Usage);
                 await Console.Error.WriteLineAsync(AlertDaysCommand.Usage);
                 await Console.Error.WriteLineAsync(SeedsCommand.Usage);
+                await Console.Error.WriteLineAsync(GridCommand.Usage);
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
                 await Console.Error.WriteLineAsync(RecordCommand.Usage);
