@@ -40,10 +40,16 @@ internal sealed record GridCell(GridTask Task, int WorkMs, GridWorld World)
         if (task.IsOneTime && workMs == Works[^1])
             return false;
 
+        if (world.Tasks == 1)
+            return true;
+
         // Other runs matter because their success ends an outage, and work that is always too long has none.
-        if (world.Tasks > 1)
-            return workMs <= 20_000 && task.Follower is null;
-        return true;
+        if (workMs > 20_000 || task.Follower is not null)
+            return false;
+
+        // Twenty frequent tasks take long to simulate, and their hundredth period is like their fiftieth.
+        var periodMs = task.PeriodMs == 0 ? 10_000 : task.PeriodMs;
+        return task.HasOneRun || (workMs == InstantMs && world.Trouble.Ms <= 50 * periodMs);
     }
 }
 
@@ -57,20 +63,30 @@ internal sealed record GridWorld(GridTrouble Trouble, int Tasks, Gateway Gateway
            from tasks in (int[])[1, 20]
            from gateway in Gateway.All.Where(static one => one.Name is "none" or "nginx")
            from nodes in (int[])[1, 3]
-           where CanDiffer(trouble, tasks, nodes)
+           where CanDiffer(trouble, tasks, isDirect: gateway.LimitMs == Gateway.NoLimit, nodes)
            select new GridWorld(trouble, tasks, gateway, nodes),
     ];
 
     public override string ToString() => $"{Trouble}\t{Tasks}\t{Gateway.Name}\t{Nodes}";
 
-    /// <summary>A lone task has one owner, so further nodes matter only if one of them is in trouble.</summary>
-    private static bool CanDiffer(GridTrouble trouble, int tasks, int nodes) => trouble switch
+    private static bool CanDiffer(GridTrouble trouble, int tasks, bool isDirect, int nodes)
     {
-        { HitsNode: true } => tasks == 1,
-        { Kind: TroubleKind.None } => tasks == 1 && nodes == 1,
-        { Kind: TroubleKind.BadItem } => tasks > 1,
-        _ => tasks > 1 || nodes == 1,
-    };
+        // The gateway plays no part in a takeover.
+        if (trouble.HitsNode)
+            return tasks == 1 && (nodes == 1 || isDirect);
+
+        // A lone task has one owner, and a bad item needs good ones.
+        if (tasks == 1)
+            return nodes == 1 && trouble.Kind != TroubleKind.BadItem;
+
+        // The work of twenty tasks is short, so a gateway only passes the responses of the service on.
+        var responds = trouble.Kind is TroubleKind.Error or TroubleKind.HalfBusy or TroubleKind.BadItem;
+        if (trouble.Kind == TroubleKind.None || (responds && isDirect))
+            return false;
+
+        // Three nodes differ only in how each learns that the service is back.
+        return nodes == 1 || (!isDirect && trouble.Ms == 40 * MinuteMs);
+    }
 }
 
 /// <param name="Ms">For a service: how long it lasts. For a node: how far into the first call it strikes.</param>

@@ -66,11 +66,11 @@ internal sealed class GridStory
         }
 
         Assert.That(_cluster.NowMs, Is.LessThan(_startMs - 15_000), "all is ready before the first run");
-        _cluster.GoOnTo(_startMs + TroubleEndMs + (_world.Trouble.HitsNode ? 40 : 90) * MinuteMs);
+        _cluster.GoOnTo(_startMs + TroubleEndMs + ((_world.Trouble.HitsNode ? 30 : 80) * MinuteMs));
 
         var calls = _cluster.History.Calls.Where(static call => call.Story >= 0)
             .ToLookup(static call => call.Story / MaxTasksOfCell);
-        return [.. _cells.Select((cell, number) => new GridResult(cell, CallsOf(calls[number]), _services[number].Work))];
+        return [.. _cells.Select((cell, index) => new GridResult(cell, CallsOf(calls[index]), _services[index].Work))];
     }
 
     private List<GridCall> CallsOf(IEnumerable<TargetCall> calls) =>
@@ -89,7 +89,7 @@ internal sealed class GridStory
             return;
         Require("createTask", new()
         {
-            ["format"] = $"@after cell{number}/0 {when}",
+            ["format"] = $"@after cell{number}/0 {when}".TrimEnd(),
             ["callback"] = new JsonObject { ["url"] = "http://ok1.test/-1" },
         });
     }
@@ -117,7 +117,7 @@ internal sealed class GridStory
         // @delay waits before its first run too. The end saves the time for runs that nobody judges.
         fields["start_at"] = cell.Task.PeriodMs == 0 ? dueSeconds - 10 : dueSeconds;
         if (cell.Task.PeriodMs < HourMs)
-            fields["end_at"] = (_startMs + TroubleEndMs + (75 * MinuteMs)) / 1000;
+            fields["end_at"] = (_startMs + TroubleEndMs + (45 * MinuteMs)) / 1000;
         return fields;
     }
 

@@ -25,7 +25,7 @@ internal sealed record GridTask(string Name, string Format, int PeriodMs = 0, st
         new("hourly", "{0} 0 * * * *", HourMs),
         new("night", Nightly),
         new("delay", "@delay 10s"),
-        new("night-succeeds", Nightly) { Follower = "succeeds" },
+        new("night-succeeds", Nightly) { Follower = "" },
         new("night-fails", Nightly) { Follower = "fails" },
         new("night-ends", Nightly) { Follower = "ends" },
         new("night-in-order", Nightly, Options: """{"in_order": true, "done_within": "5h"}"""),
@@ -39,7 +39,7 @@ internal sealed record GridTask(string Name, string Format, int PeriodMs = 0, st
         new("long-job-deadline", Nightly, Options: $$"""{ {{LongJob}}, "deadline": 1500 }"""),
     ];
 
-    /// <summary>When its follower runs, or null if it has none.</summary>
+    /// <summary>The last word of its follower's format, which is empty for successes. Null without a follower.</summary>
     public string? Follower { get; init; }
 
     /// <summary>Whether all tasks of the cell share a queue with one slot.</summary>
