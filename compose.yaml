@@ -6,8 +6,8 @@ x-node: &node
   # No image name: each node gets its own, because building one name three times at once fails.
   build: .
   restart: unless-stopped
-  # Longer than the longest callback, so that callbacks can finish before the node stops.
-  stop_grace_period: 90s
+  # A stop waits for open callbacks. Keep this 90 s above drain_timeout.
+  stop_grace_period: 690s
   healthcheck:
     test: ["CMD", "/usr/bin/xcron_server", "--check-ready"]
     interval: 5s

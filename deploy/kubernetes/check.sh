@@ -211,7 +211,7 @@ every_value() {
   kubectl get {podmonitor,prometheusrule,ingress,networkpolicy,serviceaccount}/cron > /dev/null
   eventually "one pod" has_rolled 1
   prints /cron kubectl get pod cron-0 --output 'jsonpath={..env[?(@.name=="XCRON_PATH_PREFIX")].value}'
-  prints "320." kubectl get pod cron-0 --output 'jsonpath={.spec.terminationGracePeriodSeconds}.'
+  prints "390." kubectl get pod cron-0 --output 'jsonpath={.spec.terminationGracePeriodSeconds}.'
   in_pod cron-0 create pay/night "0 1 * * *" http://pay.invalid/night > /dev/null
   prints Asia/Shanghai in_pod cron-0 get pay/night
   prints '"Env":"every-value"' cat pods/cron-0.log

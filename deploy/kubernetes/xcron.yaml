@@ -85,7 +85,7 @@ spec:
         app.kubernetes.io/name: xcron
         app.kubernetes.io/version: 0.13.0
     spec:
-      terminationGracePeriodSeconds: 90
+      terminationGracePeriodSeconds: 690
       securityContext:
         fsGroup: 1654
         runAsGroup: 1654

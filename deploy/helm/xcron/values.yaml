@@ -105,8 +105,9 @@ serviceAccount:
 # The chart sets XCRON_SHUTDOWN_DELAY to 5, unless you set it here. Raise it for a slow load balancer.
 settings: {}
 
-# Default: 20 s more than XCRON_DRAIN_TIMEOUT in settings, so 90. Set it if drain_timeout is in your xcron.toml.
-# terminationGracePeriodSeconds: 90
+# Default: 90 s more than XCRON_DRAIN_TIMEOUT in settings, so 690. For a shorter time, lower that setting.
+# Set this value if your xcron.toml raises drain_timeout.
+# terminationGracePeriodSeconds: 690
 
 # These have the forms that they have in a pod.
 commonLabels: {}

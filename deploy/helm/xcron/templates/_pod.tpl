@@ -197,12 +197,12 @@ volumes:
 {{- range .Values.extraEnv }}
 {{- if eq .name "XCRON_DRAIN_TIMEOUT" }}{{ $drain = .value | default "a value from elsewhere" }}{{ end }}
 {{- end }}
-{{- $drain = regexReplaceAll "^([0-9.]+)$" ($drain | default "70") "${1}s" }}
+{{- $drain = regexReplaceAll "^([0-9.]+)$" ($drain | default "600") "${1}s" }}
 {{- $grace := .Values.terminationGracePeriodSeconds }}
 {{- if regexMatch "^([0-9.]+(ms|s|m|h))+$" $drain }}
 {{- $start := toDate "2006" "2000" }}
 {{- $seconds := sub (mustDateModify $drain $start | unixEpoch) (unixEpoch $start) }}
-{{- $grace = $grace | default (add $seconds 20) }}
+{{- $grace = $grace | default (add $seconds 90) }}
 {{- if lt (int $grace) (add $seconds 15) }}
 {{- fail (printf "terminationGracePeriodSeconds is %v; must be at least 15 more than drain_timeout (%s)." $grace $drain) }}
 {{- end }}
