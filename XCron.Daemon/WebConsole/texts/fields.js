@@ -42,8 +42,7 @@ const english = {
   headers: { label: 'Headers', hint: 'One per line, such as X-Shop: 7' },
   timeout: {
     label: 'Timeout',
-    hint: 'For each attempt. By default 2m for a one-time task and 30s for a long job. A periodic task has the '
-      + 'time between its runs, from 30s to 10m',
+    hint: 'For each attempt. By default 2m for a one-time task, 10m for a periodic one, and 30s for a long job',
   },
   retry_for: {
     label: 'How long should xcron keep trying?',
@@ -96,7 +95,7 @@ const chinese = {
   title: { label: '标题', hint: '可不填。给人看的名称，可以用任何语言' },
   method: { label: '请求方法' },
   headers: { label: '请求头', hint: '每行一个，例如 X-Shop: 7' },
-  timeout: { label: '超时', hint: '每次尝试的时限。一次性任务默认为 2分钟，长任务为 30秒；周期任务为两次执行的间隔，介于 30秒和 10分钟之间' },
+  timeout: { label: '超时', hint: '每次尝试的时限。一次性任务默认为 2分钟，周期任务为 10分钟，长任务为 30秒' },
   retry_for: { label: 'xcron 应该持续尝试多久？', hint: '默认为 1小时。下一次执行到期时，重试也会结束。要按次数重试，请留空' },
   max_attempts: { label: '尝试次数', hint: '代替持续尝试的时长，包括第一次。只填写等待时长时为 5' },
   min_backoff: { label: '首次等待', hint: '第二次尝试前等待的时长，默认为 1秒，之后每次加倍' },

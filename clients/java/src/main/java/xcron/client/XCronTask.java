@@ -298,7 +298,7 @@ public final class XCronTask {
 
         /**
          * How long the job may work on an attempt: 0.1 to 1800 seconds. The default is 2 minutes for a one-time task,
-         * and 30 seconds for a long job. A periodic task has the time between its runs, from 30 seconds to 10 minutes.
+         * and 30 seconds for a long job. A periodic task has 10 minutes.
          */
         public Builder timeout(Duration time) {
             partOf(fields, "callback").put("timeout", ApiValues.secondsOf(time));
