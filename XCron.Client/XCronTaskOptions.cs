@@ -21,7 +21,7 @@ public sealed class XCronTaskOptions
 
     /// <summary>
     /// How long the handler may work on an attempt: 0.1 to 1800 seconds. The default is 2 minutes for a one-time task,
-    /// and 30 seconds for a long job. A periodic task has the time between its runs, from 30 seconds to 10 minutes.
+    /// and 30 seconds for a long job. A periodic task has 10 minutes.
     /// </summary>
     public TimeSpan? Timeout { get => field ?? _defaults?.Timeout; init; }
 

@@ -183,8 +183,8 @@ internal sealed class OpenApiTests
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
                     + "debts summary count task_ids names before after") +
             "paused note pause " + Within("pause", "time by user note until") + "open_runs.held " +
-            "kept_until queue.resume_time " +
-            Within("open_runs", "failing_since retry_since unreported earliest_retry_time") +
+            "kept_until busy_until queue.resume_time " +
+            Within("open_runs", "failing_since retry_since unreported earliest_retry_time lost_contact last_try") +
             "backfill " + Within("backfill", "first_task_id stopped_run delayed_until all") +
             Within("backfill.stopped_run", FinishedRun) + Within(
                 "backfill.stopped_run.deciding_attempt", DecidingAttempt) +

@@ -59,10 +59,10 @@ internal sealed class Expectations(ServiceRecord record)
         if (run.Trait == Trait.Healthy)
             return null;
         if (run.Trait != Trait.Bad)
-            return _work[run].Count(HasLostContact) > (run.IsNightly ? 4 : 13) ? "again and again" : null;
+            return _work[run].Count(HasLostContact) > (run.IsNightly ? 6 : 40) ? "again and again" : null;
 
-        // Waits that double from a second allow log2 of the time, and then one attempt an hour. That begins when three
-        // other runs have succeeded. After any other trouble, the waits may begin again.
+        // Waits that grow by half allow the logarithm of the time, and then one attempt in four to five minutes. That
+        // begins when three other runs have succeeded. After any other trouble, the waits may begin again.
         const int Others = 3;
         const int FreeAttempts = 3;
         var successes = record.Work.FindAll(
@@ -73,21 +73,21 @@ internal sealed class Expectations(ServiceRecord record)
         var toMs = successes[^1].StartMs;
         var seconds = 1 + ((toMs - fromMs) / SecondMs);
         var troubles = record.Downtimes.Count + record.DeadNodes.Count;
-        var allowed = ((FreeAttempts + Math.Log2(seconds)) * (1 + troubles)) + (seconds / 3600);
+        var allowed = ((FreeAttempts + Math.Log(seconds, 1.5)) * (1 + troubles)) + (seconds / 240);
         var attempts = _work[run].Count(work => fromMs < work.StartMs && work.StartMs <= toMs);
         return attempts > allowed ? "a bad run again and again" : null;
     }
 
     /// <summary>
-    /// Unless contact was lost, a run is on time. After trouble, it may have waited for a tenth of its age, or for its
-    /// whole age if it is nightly, and for at most five minutes.
+    /// Unless contact was lost, a run is on time. After trouble, it may have waited for half of its age, and for at most
+    /// five minutes.
     /// </summary>
     private string? Promptly(WantedRun run)
     {
         const double Jitter = 1.2;
         const long FailoverMs = 6 * SecondMs;
 
-        // A node that runs alone cannot know when it died, only when it was back.
+        // The log does not show exactly when a node has died, so a call counts as open until the node is back.
         var hasLostContact = _work[run].Any(HasLostContact)
             || _work[run].Any(work => DeathOf(work)?.ToMs - work.StartMs >= ShortContactMs)
             || record.Downtimes.Exists(down => down.IsSilent && run.DueMs < down.ToMs + TimeoutMs(run));
@@ -101,7 +101,7 @@ internal sealed class Expectations(ServiceRecord record)
         {
             if (toMs < run.DueMs || latestMs + ShortContactMs < fromMs)
                 continue;
-            var waitMs = Math.Min(5 * MinuteMs, (toMs - run.DueMs) / (run.IsNightly ? 1 : 10));
+            var waitMs = Math.Min(5 * MinuteMs, (toMs - run.DueMs) / 2);
             latestMs = Math.Max(latestMs, toMs + (long)(Jitter * waitMs) + ShortContactMs + SlackMs);
         }
 

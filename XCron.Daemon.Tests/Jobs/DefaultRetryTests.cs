@@ -48,7 +48,7 @@ internal sealed class DefaultRetryTests : IDisposable
         {
             Assert.That(await _world.StatusesAsync("job"), Is.EqualTo("failed"));
             Assert.That(_world.Calls[^1].AtMs - _world.Calls[0].AtMs, Is.InRange(3_600_000, 3_610_000));
-            Assert.That(_world.Calls, Has.Count.InRange(18, 26));
+            Assert.That(_world.Calls, Has.Count.InRange(22, 29));
         }
     }
 
@@ -76,20 +76,33 @@ internal sealed class DefaultRetryTests : IDisposable
         Assert.That(await _world.StatusesAsync("job"), Is.EqualTo("ok"));
     }
 
-    [TestCase(ClusterVersion.V011, "\"version\":6", false)]
-    [TestCase(ClusterVersion.V012, "\"version\":7", true)]
-    public async Task A_backup_from_before_the_switch_has_nothing_that_0_11_cannot_read(
-        ClusterVersion version, string header, bool hasNewField)
+    [TestCase(ClusterVersion.V012, "\"version\":7", false)]
+    [TestCase(ClusterVersion.V013, "\"version\":8", true)]
+    public async Task A_backup_from_before_the_switch_has_nothing_that_0_12_cannot_read(
+        ClusterVersion version, string header, bool hasNewFields)
     {
         _world.Dispose();
-        _world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable) };
+        _world = new JobWorld(version);
+        _world.Respond = _world.After(seconds: 15, HttpStatusCode.GatewayTimeout);
         await CreateAsync(Nightly);
         await PassMinutesAsync(2);
 
         var backup = await _world.BackupAsync();
 
         Assert.That(backup, Does.Contain(header));
-        Assert.That(backup.Contains("earliest_retry_time", StringComparison.Ordinal), Is.EqualTo(hasNewField));
+        Assert.That(backup.Contains("busy_until", StringComparison.Ordinal), Is.EqualTo(hasNewFields));
+        Assert.That(backup.Contains("lost_contact", StringComparison.Ordinal), Is.EqualTo(hasNewFields));
+    }
+
+    [Test]
+    public async Task A_backup_of_this_release_waits_for_the_switch()
+    {
+        await CreateAsync(Nightly);
+        using var upgrading = new JobWorld(ClusterVersions.Floor);
+
+        await upgrading.PostAsync("import", await _world.BackupAsync());
+
+        Assert.That(upgrading.Tasks.FindByName("job"), Is.Null);
     }
 
     [Test]
@@ -104,7 +117,7 @@ internal sealed class DefaultRetryTests : IDisposable
     }
 
     [Test]
-    public async Task A_fallback_that_is_created_later_starts_after_five_attempts(
+    public async Task A_fallback_does_not_shorten_the_retries(
         [Values("fails", "ends")] string outcome, [Values] bool isLongJob)
     {
         await CreateAsync(Nightly, isLongJob ? """, "async": {"timeout": 60}""" : "");
@@ -119,7 +132,24 @@ internal sealed class DefaultRetryTests : IDisposable
                 await _world.ReportAsync(latest, "failed");
         }
 
-        Assert.That((_world.CallsOf("job").Count, _world.CallsOf("fallback").Count), Is.EqualTo((5, 1)));
+        Assert.That(_world.CallsOf("job"), Has.Count.GreaterThan(5));
+        Assert.That(_world.CallsOf("fallback"), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_long_job_keeps_its_token_while_only_gateways_respond(
+        [Values(null, 504)] int? first, [Values(502, 522)] int second)
+    {
+        _world.Respond = _world.After(seconds: 15, (HttpStatusCode?)first);
+        await CreateAsync(Nightly, """, "async": {"timeout": 600}""");
+        while (_world.Calls.Count == 0)
+            await _world.PassAsync(1);
+
+        _world.Respond = JobWorld.Always((HttpStatusCode)second);
+        await _world.PassAsync(30);
+
+        Assert.That(_world.Calls.Select(static call => call.Token), Is.All.EqualTo(_world.Calls[0].Token));
+        Assert.That(_world.Calls, Has.Count.GreaterThan(2));
     }
 
     [Test]
@@ -135,10 +165,13 @@ internal sealed class DefaultRetryTests : IDisposable
         Assert.That(_world.Calls, Has.Count.EqualTo(2));
     }
 
-    [Test]
-    public async Task No_retry_begins_after_the_deadline_even_if_xcron_was_down()
+    [TestCase(Nightly, "")]
+    [TestCase(Nightly, """, "retry": {"max_attempts": 30}""")]
+    [TestCase("+1m", """, "retry": {"max_attempts": 30}""")]
+    [TestCase(Nightly, """, "retry": {"max_attempts": 30}, "async": {"timeout": 60}""")]
+    public async Task No_retry_begins_after_the_deadline_even_if_xcron_was_down(string format, string options)
     {
-        await CreateAsync(Nightly, """, "deadline": "10m" """);
+        await CreateAsync(format, """, "deadline": "10m" """ + options);
         await PassMinutesAsync(3);
         var calls = _world.Calls.Count;
 

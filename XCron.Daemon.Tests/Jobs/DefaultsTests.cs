@@ -14,16 +14,11 @@ internal sealed class DefaultsTests
     private const string WithCalendar = """ "calendar": "work" """;
 
     [TestCase("0 1 * * *", "", 600)]
-    [TestCase("0 * * * *", "", 600)]
-    [TestCase("@every 1h", "", 600)]
     [TestCase("@manual", "", 600)]
-    [TestCase("@after nightly", "", 600)]
-    [TestCase("@after often", "", 60)]
-    [TestCase("0,30 * * * *", "", 600)]
-    [TestCase("0,7 1 * * *", "", 420)]
-    [TestCase("*/5 * * * * *", "", 30)]
-    [TestCase("@every 90s", "", 90)]
-    [TestCase("@delay 3m", "", 180)]
+    [TestCase("@after often", "", 600)]
+    [TestCase("*/5 * * * * *", "", 600)]
+    [TestCase("@every 90s", "", 600)]
+    [TestCase("@delay 3m", "", 600)]
     [TestCase("0 1 * * *", LongJob, 30)]
     [TestCase("0 1 * * *", """ "queue": "slow" """, 600)]
     [TestCase("+1h", "", 120)]
@@ -33,7 +28,6 @@ internal sealed class DefaultsTests
     {
         using var world = new JobWorld();
         await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
-        await world.CreateAsync("nightly", "0 1 * * *");
         await world.CreateAsync("often", "* * * * *");
 
         await world.CreateAsync("job", format, options);
@@ -41,24 +35,36 @@ internal sealed class DefaultsTests
         Assert.That((int)(await OptionsAsync(world))["callback"]!["timeout"]!, Is.EqualTo(seconds));
     }
 
-    [TestCase("1900000000", "", 30, 120)]
-    [TestCase("*/5 * * * *", "", 30, 300)]
-    [TestCase("0 1 * * *", "", 600, 600)]
-    [TestCase("0 1 * * *", """ "queue": "slow" """, 30, 600)]
-    public async Task The_new_timeouts_begin_at_the_switch_and_a_stored_task_gets_its_own_when_it_is_replaced(
-        string format, string options, int before, int after)
+    [TestCase("1900000000", 30, 120)]
+    [TestCase("* * * * *", 60, 600)]
+    [TestCase("@delay 10s", 30, 600)]
+    public async Task A_task_keeps_the_default_timeout_of_an_earlier_release_until_it_is_replaced(
+        string format, int before, int after)
     {
-        using var world = new JobWorld(version: ClusterVersion.V011);
-        await world.DoAsync("setQueue", """{"name": "slow", "max_concurrent": 1}""");
-        await world.CreateAsync("job", format, options);
-        await world.RaiseToAsync(ClusterVersion.V012);
+        using var world = new JobWorld();
+        await world.CreateAsync("job", format);
+        await world.OnJobAsync("updateTask", $$""" "callback": {"timeout": {{before}} } """);
 
-        var repeated = await world.CreateAsync("job", format, options);
+        var repeated = await world.CreateAsync("job", format);
         var kept = (int)(await OptionsAsync(world))["callback"]!["timeout"]!;
-        await world.CreateAsync("job", format, $"\"if_exists\": \"replace\"{(options == "" ? "" : ",")}{options}");
+        await world.CreateAsync("job", format, "\"if_exists\": \"replace\"");
 
         Assert.That((repeated.GetProperty("existing").GetBoolean(), kept), Is.EqualTo((true, before)));
         Assert.That((int)(await OptionsAsync(world))["callback"]!["timeout"]!, Is.EqualTo(after));
+    }
+
+    [TestCase("", """ "format": "0 1 * * *" """, 600)]
+    [TestCase(LongJob, """ "async": null """, 600)]
+    [TestCase(LongJob, """ "async": null, "callback": {"timeout": 5} """, 5)]
+    [TestCase(LongJob, """ "format": "0 1 * * *" """, 30)]
+    public async Task An_update_leaves_the_work_enough_time(string options, string update, int seconds)
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("job", "* * * * *", options);
+
+        await world.OnJobAsync("updateTask", update);
+
+        Assert.That((int)(await OptionsAsync(world))["callback"]!["timeout"]!, Is.EqualTo(seconds));
     }
 
     [Test]
@@ -263,8 +269,8 @@ internal sealed class DefaultsTests
     {
         (string Format, int Timeout)[] formats =
         [
-            ("0 1 * * *", 600), ("15 * * * *", 600), ("*/5 * * * *", 300), ("0 9 * * MON", 600), ("@every 2h", 600),
-            ("@every 10s", 30), ("@delay 3h", 600), ("@manual", 600), ("1900000000", 120), ("1900000001", 120),
+            ("0 1 * * *", 600), ("15 * * * *", 600), ("*/5 * * * *", 600), ("0 9 * * MON", 600), ("@every 2h", 600),
+            ("@every 10s", 600), ("@delay 3h", 600), ("@manual", 600), ("1900000000", 120), ("1900000001", 120),
         ];
         (var format, timeout) = formats[random.Next(formats.Length)];
         var callback = new JsonObject { ["url"] = "http://shop.test/job" };

@@ -115,6 +115,13 @@ internal sealed class JobWorld : IDisposable
 
     public static Func<Call, Task<HttpStatusCode?>> Always(HttpStatusCode? status) => _ => Task.FromResult(status);
 
+    /// <summary>Lets the time of a slow call pass. Nothing else happens meanwhile.</summary>
+    public Func<Call, Task<HttpStatusCode?>> After(int seconds, HttpStatusCode? status) => _ =>
+    {
+        Clock.Advance(seconds * 1000L);
+        return Task.FromResult(status);
+    };
+
     public Task<ApiAnswer> PostAsync(string call, string body) => SendAsync("POST", call, body);
 
     public Task HandleAsync(HttpContext context) => _api.HandleAsync(context);

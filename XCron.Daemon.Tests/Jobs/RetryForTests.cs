@@ -18,7 +18,7 @@ internal sealed class RetryForTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Test]
-    public async Task It_tries_until_the_end_of_its_time_and_waits_a_tenth_of_its_age()
+    public async Task It_tries_until_the_end_of_its_time_and_its_waits_grow_by_half()
     {
         const int LastTenthMs = 54_000;
         await _world.CreateAsync(Name, "+1s", ForAMinute);
@@ -29,8 +29,9 @@ internal sealed class RetryForTests : IDisposable
         using (Assert.EnterMultipleScope())
         {
             Assert.That(agesMs[^1], Is.InRange(59_000, 60_000));
-            foreach (var (ageMs, nextMs) in agesMs.Zip(agesMs.Skip(1).TakeWhile(ms => ms < LastTenthMs)))
-                Assert.That(nextMs - ageMs, Is.InRange(0.8 * Math.Max(1000, ageMs / 10), 1450 + (0.12 * ageMs)));
+            var waitsMs = agesMs.Zip(agesMs.Skip(1).TakeWhile(ms => ms < LastTenthMs), (ms, nextMs) => nextMs - ms);
+            foreach (var (earlier, waitMs) in waitsMs.Index())
+                Assert.That(waitMs, Is.InRange(800 * Math.Pow(1.5, earlier), 250 + (1200 * Math.Pow(1.5, earlier))));
             Assert.That(_world.Calls.Select(static call => call.RunId), Is.All.EqualTo(RunId));
             Assert.That(await _world.StateAsync(Name), Is.EqualTo("failed"));
         }

@@ -21,10 +21,8 @@ internal sealed class ClusterVersionTests
         var release = ReleasedFields.OfFloor;
         string[] gated =
         [
-            "ClaimRun.retry_at_ms", "FinishAttempt.earliest_retry_ms", "OpenRunMessage.earliest_retry_ms",
-            "RunTask.alone", "RunTask.planned_ms", "FinishedRunMessage.waited_ms", "ReportIncident.replaces",
-            "ResumeTask.pause_until_ms", "QueueMessage.retries_from_ms", "DismissRun.due", "DismissedDue.skipped",
-            "DismissedDue.next_due_ms", "DismissedDue.next_delay_ms", "DismissedDue.plan", "DismissedDue.is_later",
+            "FinishAttempt.busy_until_ms", "TaskRecordMessage.busy_until_ms", "OpenRunMessage.lost_contact",
+            "OpenRunMessage.last_try",
         ];
 
         var fields = SnapshotHeader.Descriptor.File.MessageTypes

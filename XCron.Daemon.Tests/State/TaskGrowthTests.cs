@@ -96,6 +96,7 @@ internal sealed class TaskGrowthTests
             TaskId = id.Value, RunSequence = log.Find(id)!.RunSequence, Attempt = attempt,
             Outcome = AttemptOutcome.Failed, StartMs = nowMs, EndMs = nowMs + 12, RetryAtMs = nowMs + 1000,
             EarliestRetryMs = nowMs + 12, Address = "10.20.30.40", HttpStatus = attempt == 1 ? 504 : 0,
+            BusyUntilMs = attempt == 1 ? nowMs + 500 : 0,
             Error = attempt == 1 ? "HTTP 504, contact lost after 60 s" : "connection refused",
             Work = (int)(attempt == 1 ? Work.Unknown : Work.NotStarted),
         };

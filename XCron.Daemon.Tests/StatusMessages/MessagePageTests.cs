@@ -161,7 +161,14 @@ internal sealed class MessagePageTests
         Of("history_short", "max_bytes"), Of("history_short", "keep"),
         Of("tasks_failing") with { Rest = true }, Of("failures_dropped"), Of("restore_unfinished"),
         Of("restore_unfinished") with { Detail = Findings.OnlyOneTime },
-        Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
+        Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"), Of("tasks_held_back") with { Until = null },
+        Of("tasks_held_back") with { Actions = [new() { Action = "try_now", Command = "xcron retry 8-1" }] },
+        Of("runs_retrying", "HTTP 502; contact was lost after 15 s", "pay/month") with
+        {
+            Count = 1,
+            Endpoint = "http://shop/month",
+            Actions = [new() { Action = "try_now", Command = "xcron retry 8-1" }],
+        },
         Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = "run", Run = Runs[1] } },
         .. ((string[])["run", "pause", "http_410", "restore"]).Select(
             static cause => Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = cause } }),

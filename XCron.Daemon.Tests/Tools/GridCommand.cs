@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Tools;
 
 /// <summary>
 /// Prints one line for each cell of the grid, so that two builds can be compared. <c>grid 1 'Hanging-2400s'</c> runs
-/// the cells whose line matches the pattern, with the seed 1.
+/// the cells whose line matches the pattern, with the seed 1. What the judge objects to goes to standard error.
 /// </summary>
 internal static class GridCommand
 {
@@ -24,6 +24,10 @@ internal static class GridCommand
             from result in GridStory.Run(world, cells, int.Parse(seed, CultureInfo.InvariantCulture))
             select result;
         foreach (var result in results)
+        {
             Console.WriteLine(result);
+            foreach (var wrong in new GridJudge(result).Judge())
+                Console.Error.WriteLine(wrong);
+        }
     }
 }

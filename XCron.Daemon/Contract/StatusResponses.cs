@@ -135,7 +135,8 @@ internal sealed record Finding : IExplained
     public Moment? Since { get; init; }
 
     [Description("When an outage has ended, a certificate ends, the last backup of lost tasks was made, "
-        + "the last failed task was removed, a pause ends, or a backlog is expected to end.")]
+        + "the last failed task was removed, a pause ends, a backlog is expected to end, or a task stops waiting for "
+        + "a call.")]
     public Moment? Until { get; init; }
 
     [Description("For certificate_expiring: whether until has passed. For calendar_ending: whether it has run out.")]

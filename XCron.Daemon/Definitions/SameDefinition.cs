@@ -1,4 +1,3 @@
-using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
@@ -46,16 +45,16 @@ internal static class SameDefinition
         return InLowerCase(in requested).Equals(InLowerCase(in stored));
     }
 
-    /// <summary>The default of a follower depends on the schedule that its chain had at that time.</summary>
+    /// <summary>
+    /// Before 0.12, the default of a one-time task was 30 s. In 0.12, that of a periodic task was the time between its
+    /// runs, from 30 s.
+    /// </summary>
     private static bool MayHaveDefaultTimeout(in TaskDraft task)
     {
         var timeoutMs = task.Number(TaskFields.Timeout);
-        if (task.IsOneShot)
-            return timeoutMs is DefaultTimeout.MinMs or DefaultTimeout.OneTimeMs;
-        var isFollower = ScheduleParser.ReadAfter(task.Text(TaskFields.Format)) is not null;
-        return isFollower
-            ? timeoutMs is >= DefaultTimeout.MinMs and <= DefaultTimeout.MaxMs
-            : timeoutMs is DefaultTimeout.MinMs or DefaultTimeout.MaxMs;
+        return task.IsOneShot
+            ? timeoutMs is DefaultTimeout.LongJobMs or DefaultTimeout.OneTimeMs
+            : timeoutMs is >= DefaultTimeout.LongJobMs and <= DefaultTimeout.PeriodicMs;
     }
 
     /// <summary>A one-time task can have any value of default_retry_for. Before 0.11, a default was a count.</summary>

@@ -1,28 +1,18 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Definitions;
 
 /// <summary>
-/// Fills in the defaults that depend on other fields, on a setting or on the cluster version. Every way to create or
-/// change a task passes <see cref="Fill"/>. The constant defaults are declared in <see cref="TaskFields"/>.
+/// Fills in the defaults that depend on other fields or on a setting. Every way to create or change a task passes
+/// <see cref="Fill"/>. The constant defaults are declared in <see cref="TaskFields"/>.
 /// </summary>
 /// <param name="oneTimeRetryForMs">The setting default_retry_for.</param>
-/// <param name="findFormat">Returns the format that the task with a name will have, or null.</param>
-internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?> findFormat)
+internal sealed class TaskDefaults(long oneTimeRetryForMs)
 {
     public const long PeriodicRetryForMs = RetryTime.UsualPeriodicForMs;
-
-    /// <summary>The request of an apply can have a cycle, which is refused later.</summary>
-    private const int MaxPredecessors = 1000;
-
-    // The tasks of a batch mostly have the same schedule. Requests share these, and replace each value as a whole.
-    private readonly LastText _formats = new();
-    private volatile FormatTimeout? _lastTimeout;
 
     /// <summary>Which of the fields without a constant default a request for a whole task has.</summary>
     public static Chosen ChosenIn(in TaskDraft task)
@@ -66,7 +56,7 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
     {
         var isPeriodic = task.Type == TaskType.Periodic;
         if (LeavesOut(in task, TaskFields.Timeout))
-            task.Set(TaskFields.Timeout, TimeoutMsOf(in task));
+            task.Set(TaskFields.Timeout, DefaultTimeout.Of(isLongJob: task.IsSet(TaskFields.JobTimeout), isPeriodic));
         if (task.IsSet(TaskFields.JobTimeout) && LeavesOut(in task, TaskFields.MustReport))
             task.Set(TaskFields.MustReport, JudgesResponse(in task) ? 0 : 1);
 
@@ -78,36 +68,6 @@ internal sealed class TaskDefaults(long oneTimeRetryForMs, Func<string, string?>
 
     private static bool JudgesResponse(in TaskDraft task) =>
         task.IsSet(TaskFields.Expect) || task.IsSet(TaskFields.OkStatus);
-
-    private long TimeoutMsOf(in TaskDraft task)
-    {
-        if (task.IsSet(TaskFields.JobTimeout))
-            return DefaultTimeout.MinMs;
-        if (task.Type != TaskType.Periodic)
-            return DefaultTimeout.OneTimeMs;
-
-        var format = FormatOfChain(_formats.Of(task.Bytes(TaskFields.Format)));
-        if (_lastTimeout is { } last && last.Format == format)
-            return last.TimeoutMs;
-        var timeoutMs = DefaultTimeout.OfPeriodic(format);
-        _lastTimeout = new(format, timeoutMs);
-        return timeoutMs;
-    }
-
-    /// <summary>A follower runs as often as the first task of its chain.</summary>
-    private string FormatOfChain(string format)
-    {
-        for (var steps = 0; steps < MaxPredecessors; steps++)
-        {
-            if (ScheduleParser.ReadAfter(format) is not { } after || findFormat(after.Name) is not { } earlier)
-                break;
-            format = earlier;
-        }
-
-        return format;
-    }
-
-    private sealed record FormatTimeout(string Format, long TimeoutMs);
 }
 
 /// <summary>The fields that a request has, among those whose default can differ from one request to the next.</summary>

@@ -60,11 +60,10 @@ internal static class TaskFields
 
     public static readonly SecondsField Timeout = new("timeout", TimeoutMsFieldNumber, 100, 1800 * SecondMs)
     {
-        Doc = "How long the service may work on one attempt, including the connection. After a lost contact, the next "
-            + "attempt waits until this time is over.",
-        ByDefault = "120 for a one-time task, and 30 for a long job. For a periodic task, the time between its runs, "
-            + "from 30 to 600",
-        Default = DefaultTimeout.MinMs,
+        Doc = "How long the service may work on one attempt, including the connection. After a lost contact, nothing "
+            + "of the task starts until this time is over.",
+        ByDefault = "120 for a one-time task, 600 for a periodic task, and 30 for a long job",
+        Default = DefaultTimeout.LongJobMs,
         StoresDefault = true,
         IsAlwaysShown = true,
     };
@@ -134,8 +133,8 @@ internal static class TaskFields
 
     public static readonly SecondsField Deadline = new("deadline", DeadlineMsFieldNumber, 100, 365 * DayMs)
     {
-        Doc = "A run is skipped if it cannot start within this time. By default no run is skipped. No retry starts "
-            + "after it either, unless retry has max_attempts, min_backoff or max_backoff.",
+        Doc = "A run is skipped if it cannot start within this time. By default no run is skipped. No automatic "
+            + "retry starts after it either.",
     };
 
     public static readonly SecondsField Jitter = new("jitter", JitterMsFieldNumber, 0, 3600 * SecondMs)
@@ -252,7 +251,8 @@ internal static class TaskFields
     public static readonly SecondsField RetryFor = new("for", RetryForMsFieldNumber, SecondMs, 30 * DayMs)
     {
         Doc = "In place of the other fields: xcron keeps trying for this long after the first attempt, and chooses "
-            + "the waits itself. For type 1, the retries also end when the next run is due.",
+            + "the waits itself. For type 1, the retries also end when the next run is due. After a lost contact, "
+            + "one more attempt may come later.",
         ByDefault = "an hour for type 1, and default_retry_for for type 2",
     };
 

@@ -24,6 +24,8 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
 
     public bool IsDiskFull => Status?.Disk is DiskHealth.Low or DiskHealth.Scarce or DiskHealth.Full;
 
+    public bool HasEnded => cluster.Completion.IsCompleted;
+
     public string? WhyNoWrites => cluster.Unfit?.Reason == RejectReason.DirectoryGone && IsAlone
         ? DirectoryIsGone
         : null;

@@ -297,36 +297,18 @@ internal sealed class Scheduler : IAsyncDisposable
     /// <param name="atOnce">Cancel it to stop without waiting any longer.</param>
     public async Task StopAsync(TimeSpan delay, Func<CancellationToken, Task> closeApi, CancellationToken atOnce)
     {
-        var start = _time.GetTimestamp();
         Readiness.Stage = Findings.Stopping;
         var eventsEnding = Api.Events.StopAsync();
-        using var late = new CancellationTokenSource(_options.Get(Settings.DrainTimeout), _time);
-        using var overdue = late.Token.Register(() => Readiness.Stage = RunErrors.StoppingTooLong.English);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, atOnce);
-        if (HasRaftStarted)
+        var stop = new GracefulStop(_raft, _state, Session, _lease, _firing, _time, _logger)
         {
-            // From now on, other nodes handle due runs, including those that this node has claimed but not started.
-            await _lease.DrainAsync(atOnce);
-            await HandOverLeadershipAsync(atOnce);
-            var callbacks = _firing.Figures.AttemptsInFlight;
-            if (callbacks > 0)
-                _logger.Draining(callbacks, _options.Get(Settings.DrainTimeout).TotalSeconds);
-            await PollUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
-            await PollUntilAsync(() => _time.GetElapsedTime(start) >= delay, limit.Token);
-        }
+            DrainTimeout = _options.Get(Settings.DrainTimeout),
+            PollInterval = _around.PollInterval / StopPollsPerInterval,
+            Readiness = Readiness,
+        };
 
-        await _firing.StopAsync(limit.Token);
+        // Without Raft, the loops of firing have not started either.
         if (HasRaftStarted)
-        {
-            // Other nodes may need this one for the majority that records the results of their callbacks.
-            await PollUntilAsync(() => !_lease.MaySend || !IsAnyoneFinishing, limit.Token);
-            await closeApi(atOnce);
-            await _lease.EndAsync();
-
-            // This node may have become the leader again, because another leader has stopped in the meantime.
-            await HandOverLeadershipAsync(atOnce);
-        }
-
+            await stop.RunAsync(delay, closeApi, atOnce);
         await eventsEnding;
     }
 
@@ -443,33 +425,6 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private static ApiError? RefusalFor(string? why) =>
         why is null ? null : new(ApiCode.NoLeader, NodeRefusals.Undecided(why), ApiReason.NotWritten);
-
-    /// <summary>How many other voters are running and are not stopping.</summary>
-    private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node
-        && !live.IsDraining && _raft.Membership.Voters.Contains(live.Session.Node));
-
-    /// <summary>
-    /// Whether another node still has attempts or results, and may need this one to record them: because it is stopping
-    /// too, or because the voters that stay are no majority.
-    /// </summary>
-    private bool IsAnyoneFinishing => _state.Ownership.Live.Any(live => live.Session != Session
-        && live.LastRenewal.Busy && (live.IsDraining || StayingVoters <= _raft.Membership.Voters.Length / 2));
-
-    private async Task PollUntilAsync(Func<bool> isDone, CancellationToken limit)
-    {
-        while (!isDone() && !limit.IsCancellationRequested)
-            await Task.Delay(_around.PollInterval / StopPollsPerInterval, _time, CancellationToken.None);
-    }
-
-    private async Task HandOverLeadershipAsync(CancellationToken atOnce)
-    {
-        if (atOnce.IsCancellationRequested || !_raft.IsLeader || StayingVoters == 0)
-            return;
-
-        // This ends within the request timeout. If it fails, the others elect a leader, as after a crash.
-        var outcome = await _raft.HandOverAsync();
-        _logger.LeadershipHandedOver(outcome);
-    }
 
     private async Task<MemberOutcome> ChangeMembersAsync(
         MemberAction action, string host, CancellationToken cancellationToken)

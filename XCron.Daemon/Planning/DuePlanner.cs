@@ -212,7 +212,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// </summary>
     private bool IsMissed(long runMs, TaskRecord record, in ScheduleSpec spec, long nowMs)
     {
-        var couldStartMs = Math.Max(runMs, record.LastRun?.EndMs ?? 0);
+        var couldStartMs = Math.Max(Math.Max(runMs, record.BusyUntilMs), record.LastRun?.EndMs ?? 0);
         if (nowMs - couldStartMs <= _thresholdMs || spec.Type != TaskType.Periodic)
             return false;
 

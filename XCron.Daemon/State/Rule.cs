@@ -356,4 +356,18 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// the next run is due or retry.for has ended. Before, only that run waited, and the next run ended it.
     /// </summary>
     public static Rule TasksWaitOutLostCalls => new(ClusterVersion.V013);
+
+    /// <summary>
+    /// Any 5xx after two minutes is a lost contact, and 520 to 529 come from a gateway also for a long job.
+    /// </summary>
+    public static Rule MoreGatewayErrors => new(ClusterVersion.V013);
+
+    /// <summary>
+    /// The deadline ends every automatic attempt. Before, it ended neither the retries of max_attempts, nor an attempt
+    /// that replaced that of a dead node.
+    /// </summary>
+    public static Rule DeadlinesEndAllRetries => new(ClusterVersion.V013);
+
+    /// <summary>A long job whose worker has failed is retried by the same rule as any other run.</summary>
+    public static Rule OneBackoff => new(ClusterVersion.V013);
 }

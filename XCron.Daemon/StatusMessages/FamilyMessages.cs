@@ -107,6 +107,8 @@ internal static class FamilyMessages
         };
         if (CommandOf(found, OtherActions.TryNow) is { } tryNow)
         {
+            if (found.Until is { } until)
+                return LostContactMessages.AdviseWait(message, InWords.TimeInZone(until.UnixMs, zone), tryNow, command);
             return message.Advise(
                 NextActions.FixService,
                 "xcron keeps trying. Check that service. When it works again, you can send the next attempt at once.",

@@ -209,8 +209,8 @@ internal static class TaskProblems
         IsAllCaution = HasNotes,
     });
 
-    public static readonly ProblemKind TasksHeldBack = Declare(new("tasks_held_back", static (found, _) =>
-        Say("Tasks are waiting for an earlier run", "有任务正在等待之前的执行", NamesOf(found))));
+    /// <summary>With until, unless the first task waits for a long job.</summary>
+    public static readonly ProblemKind TasksHeldBack = Declare(new("tasks_held_back", LostContactMessages.OfHeldBack));
 
     public static IReadOnlyList<ProblemKind> All => Declared;
 

@@ -7,7 +7,7 @@ internal sealed class CommonMistakeTests
     [TestCase("default_timezone = 'Asia/Shanghai'", "XCRON_DEFAULT_TIMEZONE=", "XCRON_DEFAULT_TIMEZONE is empty")]
     [TestCase("", "XCRON_RAFT_DIR='/data'", "XCRON_RAFT_DIR has quotes")]
     [TestCase("bind = '127.0.0.1'\npeer = {self = '10.0.0.1:8899', join = ['b:1']}", "A=", "bind")]
-    [TestCase("shutdown_delay = 100", "A=", "longer than drain_timeout")]
+    [TestCase("shutdown_delay = 700", "A=", "longer than drain_timeout")]
     [TestCase("bind = '127.0.0.1'\nalerts.to = []\nbackup.every = '3600'", "XCRON_ALERTS__TO=", null)]
     [TestCase("history.keep = '30s'", "A=", "[history] keep is only 30 seconds")]
     [TestCase("", "XCRON_FAILED_RETENTION=6m", "failed_retention is only 360 seconds")]

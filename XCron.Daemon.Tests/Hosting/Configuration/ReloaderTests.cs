@@ -166,7 +166,7 @@ internal sealed class ReloaderTests : IDisposable
     [Test]
     public void Other_settings_are_named_and_keep_their_values_even_for_a_new_start_in_this_process()
     {
-        Start("drain_timeout = 70\n" + Keys("a"));
+        Start("drain_timeout = 600\n" + Keys("a"));
 
         Change("http_port = 8001\n[log]\nformat = \"json\"\n" + Keys("b"));
 

@@ -93,7 +93,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     }
 
     [Test]
-    public async Task A_run_that_began_in_time_is_retried_past_its_deadline()
+    public async Task A_run_that_began_in_time_is_not_retried_past_its_deadline()
     {
         var definition = Sample.OneShot();
         definition.DeadlineMs = Second / 10;
@@ -104,7 +104,7 @@ internal sealed class FiringSemanticsTests : IDisposable
         _clock.Advance(3 * Second);
         await StepAsync();
 
-        Assert.That(_sent, Has.Count.EqualTo(2));
+        Assert.That(_sent, Has.Count.EqualTo(1));
     }
 
     [Test]

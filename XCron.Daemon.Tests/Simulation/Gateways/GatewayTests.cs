@@ -22,13 +22,13 @@ internal sealed class GatewayTests
     }
 
     [Test]
-    public void A_night_that_outlasts_its_gateway_is_started_four_times(
+    public void A_night_that_outlasts_its_gateway_is_started_five_times(
         [Values("nginx", "Apache", "Varnish", "HAProxy for TCP")] string gateway)
     {
         var plan = new GatewayPlan(Named(gateway), Nodes: 1, 80 * MinuteMs)
             .AddJob("settle", 10_000, workMs: 90_000, isNightly: true);
 
-        Assert.That(MinutesOfStarts(Judge(plan)), Is.EqualTo((long[])[0, 10, 30, 60]));
+        Assert.That(MinutesOfStarts(Judge(plan)), Is.EqualTo((double[])[0, 10, 25, 47.5, 60]).Within(20).Percent);
     }
 
     [Test]
@@ -40,11 +40,11 @@ internal sealed class GatewayTests
     }
 
     [Test]
-    public void A_mailing_that_always_outlasts_its_timeout_is_started_13_times_in_its_day()
+    public void A_mailing_that_always_outlasts_its_timeout_is_started_about_35_times_in_its_day()
     {
         var plan = new GatewayPlan(Direct, Nodes: 1, 25 * HourMs).AddJob("mail", 10_000, 300_000, isNightly: false);
 
-        Assert.That(Judge(plan).Work, Has.Count.EqualTo(13));
+        Assert.That(Judge(plan).Work, Has.Count.InRange(32, 39));
     }
 
     [Test]
@@ -54,7 +54,7 @@ internal sealed class GatewayTests
         foreach (var (index, family) in "abcdef".Index())
             plan.AddJob($"mail{family}", (1 + index) * 5 * MinuteMs, workMs: 90_000, isNightly: false);
 
-        Assert.That(Judge(plan).Work, Has.Count.EqualTo(6 * 13));
+        Assert.That(Judge(plan).Work, Has.Count.InRange(6 * 32, 6 * 39));
     }
 
     [Test]
@@ -69,12 +69,13 @@ internal sealed class GatewayTests
     }
 
     [Test]
-    public void An_order_that_always_fails_doubles_its_waits([Values(0, 404, 503)] int status, [Values(1, 3)] int nodes)
+    public void An_order_that_always_fails_waits_longer_and_longer(
+        [Values(0, 404, 503)] int status, [Values(1, 3)] int nodes)
     {
         var plan = new GatewayPlan(Nginx, nodes, 11 * MinuteMs) { StatusOfBadRun = status }
             .AddOrders(everyMs: 1000, count: 660, badAtMs: 20_000);
 
-        Assert.That(Judge(plan).Work.Count(static work => work.Run.Trait == Trait.Bad), Is.InRange(9, 13));
+        Assert.That(Judge(plan).Work.Count(static work => work.Run.Trait == Trait.Bad), Is.InRange(14, 16));
     }
 
     [Test]

@@ -123,12 +123,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets) : IDispos
     {
         if (field.Path == TaskFields.Timeout.Path)
         {
-            if (task.Options.ContainsKey("async"))
-                return field.Json == SecondsField.Text(DefaultTimeout.MinMs);
-
-            // The default of a follower depends on its chain, so its timeout is always written.
-            return ScheduleParser.ReadAfter(task.Format) is null
-                && field.Json == SecondsField.Text(DefaultTimeout.OfPeriodic(task.Format));
+            var isLongJob = task.Options.ContainsKey("async");
+            return field.Json == SecondsField.Text(DefaultTimeout.Of(isLongJob, isPeriodic: true));
         }
 
         // Without max_attempts, the task would get retry.for.

@@ -19,6 +19,9 @@ internal static class NodeCommand
         Description = "The host and the peer port of the node, such as 10.0.0.4:8899",
     };
 
+    /// <summary>A removal waits for the node's open calls, and drain_timeout can be an hour.</summary>
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromMinutes(62);
+
     public static readonly CliCommand Command = new("node", "List, add, drain and remove nodes, or choose the leader")
     {
         Takes =
@@ -134,7 +137,10 @@ internal static class NodeCommand
     private static async Task<int> SendAsync(Invocation cli, string call, JsonObject body, string done)
     {
         // A second removal would be refused, although the first one has worked.
-        var request = ApiRequest.Post(call, body, isRepeatable: call != "removePeer");
+        var isRemoval = call == "removePeer";
+        var request = ApiRequest.Post(call, body, isRepeatable: !isRemoval);
+        if (isRemoval)
+            request = request with { Timeout = RemovalTimeout };
         cli.Report(done, (await cli.Api.SendAsync<MemberChangeResponse>(request)).Json);
         return ExitCode.Ok;
     }

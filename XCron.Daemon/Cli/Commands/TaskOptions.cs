@@ -26,7 +26,7 @@ internal static partial class TaskOptions
         new("--header") { HelpName = "NAME:VALUE", Description = "A further header. Can be repeated" };
 
     private static readonly Option<string> Timeout =
-        Options.Text("--timeout", "DURATION", "For one attempt. Default: 2m, or the time between runs up to 10m");
+        Options.Text("--timeout", "DURATION", "For one attempt. Default: 2m, or 10m for a periodic task");
 
     private static readonly Option<string> Attempts =
         Options.Text("--attempts", "N", "How often a run is tried, in place of --retry-for");

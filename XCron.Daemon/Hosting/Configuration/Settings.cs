@@ -105,11 +105,11 @@ internal static class Settings
         + "Must be longer than owner_timeout, so that no runs are dropped when a node dies.");
 
     public static readonly TypedKey<TimeSpan> DrainTimeout = Add(
-        "drain_timeout", TimeSpan.FromSeconds(70), ValueKinds.Seconds(0, 3600),
-        "How many seconds callbacks have to finish when the node is stopped (SIGTERM). The node exits as soon as they "
-        + "have finished. Callbacks that take longer are aborted and sent again, so use more than your longest "
-        + "callback takes. The service manager must wait 15 s longer: TimeoutStopSec in systemd, "
-        + "terminationGracePeriodSeconds in Kubernetes.");
+        "drain_timeout", TimeSpan.FromMinutes(10), ValueKinds.Seconds(0, 3600),
+        "How many seconds a node that is stopped (SIGTERM) waits for the callbacks that were open at the signal. It "
+        + "exits as soon as they have finished. Callbacks that take longer are aborted and sent again. If no other "
+        + "node stays, it goes on sending meanwhile, and gives those later callbacks up to 70 s more. The service "
+        + "manager should wait 90 s longer: TimeoutStopSec in systemd, terminationGracePeriodSeconds in Kubernetes.");
 
     public static readonly TypedKey<TimeSpan> ShutdownDelay = Add(
         "shutdown_delay", TimeSpan.Zero, ValueKinds.Seconds(0, 3600),

@@ -39,6 +39,9 @@ internal sealed class OutageMonitor(ITaskReader tasks, IClusterHealth cluster, T
     private long _indexBeforeAlive = -1;
     private bool _hasStopped;
 
+    // Only for the applier: the session of the last renewal.
+    private OwnerSession _lastSession;
+
     // Written by the applier: the tasks when the log went on after a gap, until a sign of life ends that gap.
     // MayReport reads it.
     private volatile FrozenTasks? _afterGap;
@@ -68,7 +71,7 @@ internal sealed class OutageMonitor(ITaskReader tasks, IClusterHealth cluster, T
     {
         get
         {
-            // A single node does not renew again, so it would wait for ever.
+            // An idle single node does not renew again, so it would wait for ever.
             var awaitsSignOfLife = _afterGap is not null && !cluster.IsAlone;
             return awaitsSignOfLife || Volatile.Read(ref _gap) is not null || _isWorking;
         }
@@ -80,7 +83,10 @@ internal sealed class OutageMonitor(ITaskReader tasks, IClusterHealth cluster, T
     {
         var atMs = session.LastRenewal.NowMs;
         var minMs = Math.Max(MinGapMs, 2 * session.LastRenewal.HoldMs);
-        var followsGap = atMs - _aliveMs >= minMs;
+
+        // A single node renews only during calls, so a gap between its own renewals is no outage.
+        var followsGap = atMs - _aliveMs >= minMs && !(cluster.IsAlone && session.Session == _lastSession);
+        _lastSession = session.Session;
         if (followsGap && IsRecent(atMs, minMs) && !session.LastRenewal.Draining && tasks.Counters.Tasks > 0)
             _afterGap ??= tasks.Freeze();
 
@@ -92,7 +98,7 @@ internal sealed class OutageMonitor(ITaskReader tasks, IClusterHealth cluster, T
 
         if (_afterGap is { } frozen)
         {
-            // A single node renews only when it starts and stops. After a crash, the log does not show when it failed.
+            // An idle single node does not renew. After a crash, the log does not show when it failed.
             var isExact = _aliveMs != 0 && (_hasStopped || !cluster.IsAlone);
             Interlocked.Exchange(ref _gap, new Gap(_aliveMs, atMs, minMs, isExact, frozen))?.Tasks.Dispose();
             _afterGap = null;
@@ -104,7 +110,7 @@ internal sealed class OutageMonitor(ITaskReader tasks, IClusterHealth cluster, T
     }
 
     /// <summary>
-    /// A single node does not renew, so the end of a run is its sign of life. In a cluster it is none, because a result
+    /// A single node renews rarely, so the end of a run is its sign of life. In a cluster it is none, because a result
     /// can be committed long after its time.
     /// </summary>
     public void RunEnded(TaskRecord before, FinishedRun run)

@@ -31,6 +31,9 @@ internal interface ILocalNode : IRaftAccess, ILocalMembership
     /// <summary>Whether there is no space for another log file.</summary>
     bool IsDiskFull { get; }
 
+    /// <summary>Whether the log has stopped for good, as after a failed write.</summary>
+    bool HasEnded => false;
+
     /// <summary>Not null once the data directory is gone. All proposals are then rejected.</summary>
     string? WhyNoWrites => null;
 

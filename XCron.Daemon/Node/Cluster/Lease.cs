@@ -112,7 +112,7 @@ internal sealed class Lease(
     {
         while (true)
         {
-            var wait = UntilNext();
+            var wait = UntilNext(condition);
             if (wait == TimeSpan.Zero)
             {
                 _renewing = RenewAsync(condition, stopping);
@@ -126,7 +126,7 @@ internal sealed class Lease(
     }
 
     /// <summary>
-    /// Gives this process's shards to others permanently. It keeps its claims until <see cref="EndAsync"/>.
+    /// Gives this process's shards to others. It keeps its claims until <see cref="EndAsync"/>.
     /// </summary>
     /// <returns>False if nobody takes them. Due runs then wait until a node starts.</returns>
     public async Task<bool> DrainAsync(CancellationToken cancellationToken)
@@ -147,6 +147,13 @@ internal sealed class Lease(
         }
 
         return false;
+    }
+
+    /// <summary>Undoes <see cref="DrainAsync"/>, so that this process gets shards again.</summary>
+    public void StopDraining()
+    {
+        _isDraining = false;
+        Hurry();
     }
 
     /// <summary>
@@ -178,7 +185,9 @@ internal sealed class Lease(
             while (time.GetElapsedTime(_trips.Peek().Applied, now) > ownerTimeout * 2)
                 _trips.Dequeue();
             Volatile.Write(ref _slowestMs, (long)Math.Ceiling(_trips.Max(static trip => trip.Took.TotalMilliseconds)));
-            var hadRunOut = now >= _until;
+
+            // A single node has had the right to send since its first renewal.
+            var hadRunOut = now >= _until && !(membership.IsAlone && _appliedUntil != 0);
             _appliedUntil = HalfHoldAfter(session.LastRenewal);
             _underWay.RemoveAll(renewal => renewal.Proposed <= session.LastRenewal.Proposed);
             LimitRight();
@@ -222,7 +231,7 @@ internal sealed class Lease(
     }
 
     /// <summary>The wait before the next renewal. <see cref="Hurry"/> ends the wait, and the loop asks again.</summary>
-    private TimeSpan UntilNext()
+    private TimeSpan UntilNext(IOwnerCondition condition)
     {
         var live = tasks.Ownership.Find(self.Node);
         var isOpen = live?.Session == self;
@@ -230,11 +239,14 @@ internal sealed class Lease(
             return Timeout.InfiniteTimeSpan; // others have taken over
         if (!isOpen || live!.LastRenewal.Draining != _isDraining)
             return TimeSpan.Zero;
-        if (membership.IsAlone)
-            return Timeout.InfiniteTimeSpan;
 
-        var next = (ownerTimeout / RenewalsInTimeout) - time.GetElapsedTime(_lastProposed);
-        return _isHurried || next < TimeSpan.Zero ? TimeSpan.Zero : next;
+        // A single node needs no right to send. It renews during calls, so that the log shows when it has died.
+        var interval = ownerTimeout / RenewalsInTimeout;
+        if (membership.IsAlone && !condition.IsBusy)
+            return 2 * interval;
+
+        var next = interval - time.GetElapsedTime(_lastProposed);
+        return (_isHurried && !membership.IsAlone) || next < TimeSpan.Zero ? TimeSpan.Zero : next;
     }
 
     /// <summary>

@@ -33,14 +33,11 @@ internal sealed class LostSenders(
     }
 
     /// <summary>
-    /// Until when a session had the right to send, by its own clock. long.MaxValue if that is not known, as on a single
-    /// node, which needs no renewals.
+    /// The latest time at which a session can have died during a call, by its own clock. long.MaxValue if that is not
+    /// known.
     /// </summary>
-    public long AliveUntilMs(OwnerSession lost)
-    {
-        var last = raft.Membership.Members.Length == 1 ? null : liveness.FindLastRenewed(lost)?.LastRenewal;
-        return last is null ? long.MaxValue : last.NowMs + last.HoldMs;
-    }
+    public long AliveUntilMs(OwnerSession lost) =>
+        liveness.FindLastRenewed(lost)?.LastRenewal is { } last ? last.NowMs + last.HoldMs : long.MaxValue;
 
     public async Task RunAsync(CancellationToken stopping)
     {

@@ -87,7 +87,7 @@ internal static class RetryingFinder
         // from being a problem, but the notice must not say that the service works.
         var hasJustGoneDown = !family.IsProblem && family.Traits.HasFlag(IncompleteTraits.ServiceFailsNow);
         var works = !family.Traits.HasFlag(IncompleteTraits.ServiceMayBeDown) && !hasJustGoneDown;
-        return found with
+        return WithTryNow(found, family, scope) with
         {
             Detail = ResponseValue.OrNull(family.Example.Last?.Error ?? ""),
             Endpoint = family.Example.Endpoint,
@@ -96,20 +96,29 @@ internal static class RetryingFinder
             Sparing = family.AreRetriesHeldBack(scope.NowMs),
             ServiceWorks = works,
             CatchingUp = works && !family.IsProblem,
-            Actions = TryNowOf(family, scope) is { } tryNow ? [tryNow] : null,
         };
     }
 
     /// <summary>
     /// For a periodic task. Nothing else may call its service, so xcron would not notice that the service is back.
-    /// After a lost contact, the service may still be working, and the attempt must not come earlier.
+    /// After a lost contact, the task stands still until the next attempt, so the finding has that time too.
     /// </summary>
-    private static NextStep? TryNowOf(IncompleteFamily family, ProblemScope scope)
+    private static Finding WithTryNow(Finding found, IncompleteFamily family, ProblemScope scope)
     {
         if (!family.IsSingle || family.Example.Last is not { } last
-            || scope.Tasks.Find(family.Example.Task) is not { } task || AttemptFailure.MayWorkUntilMs(task, last) != 0)
-            return null;
+            || scope.Tasks.Find(family.Example.Task) is not { } task)
+            return found;
 
-        return new() { Action = OtherActions.TryNow, Command = CommandLines.Retry(RunId.Format(task.Id, last.Sequence)) };
+        var hasLostContact = AttemptFailure.MayWorkUntilMs(task, last) != 0;
+        var nextMs = task.Runs.Find(last.Sequence)?.NextAttemptMs ?? 0;
+        if (hasLostContact && nextMs == 0)
+            return found;
+
+        var command = CommandLines.Retry(RunId.Format(task.Id, last.Sequence));
+        return found with
+        {
+            Actions = [new() { Action = OtherActions.TryNow, Command = command }],
+            Until = hasLostContact ? new Moment(nextMs) : null,
+        };
     }
 }

@@ -18,7 +18,6 @@ internal sealed class TaskFinder(ProblemScope scope)
     /// <summary>How many tasks are read for a finding that can say "at least".</summary>
     public const int MaxTasks = 1000;
 
-    private const int MaxHeldBack = 100;
     private const int TasksBetweenClockChecks = 1000;
 
     /// <summary>Paused tasks have no index. They are only a notice, so their search may end early.</summary>
@@ -43,24 +42,6 @@ internal sealed class TaskFinder(ProblemScope scope)
         return ids.Count == 0 || found.More || scope.Find(ids).Any(static task => !task.Definition.IsWithoutAlert);
     }
 
-    /// <summary>
-    /// Finds the periodic tasks without done_within in which an open run has held the next run back for late_after. It
-    /// reads only the tasks whose open run is at least that old.
-    /// </summary>
-    public static FoundTask[] FindHeldBack(ProblemScope scope)
-    {
-        var lateMs = scope.NowMs - (long)scope.LateAfter().TotalMilliseconds;
-        var late = scope.Runs.ReadOpen().Where(run => run.Type == TaskType.Periodic && run.ScheduledMs < lateMs);
-        var held =
-            from task in scope.Find(late.Select(static run => run.Task).Distinct())
-            where task is { IsWatched: false, Phase: TaskPhase.Scheduled, Runs.IsEmpty: false }
-            let sinceMs = DebtCauses.HeldBackSinceMs(task)
-            where sinceMs < lateMs
-            orderby sinceMs, task.Id
-            select FoundOf(task) with { Since = new Moment(sinceMs) };
-        return [.. held.Take(MaxHeldBack)];
-    }
-
     /// <summary>What keeps tasks from running. <see cref="FailureFinder"/> has what follows from that.</summary>
     public IEnumerable<Finding> Find() =>
     [
@@ -74,7 +55,7 @@ internal sealed class TaskFinder(ProblemScope scope)
     ];
 
     public IEnumerable<Finding> FindNotices() =>
-        from found in FindPaused().Concat(FindDropped()).Concat(TaskProblems.TasksHeldBack.About(FindHeldBack(scope)))
+        from found in FindPaused().Concat(FindDropped()).Concat(HeldBackFinder.Find(scope))
         select found with { Severity = Severity.Notice };
 
     /// <summary>Counting a team's runs reads its tasks, so that is done only if a queue is paused.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -51,21 +52,26 @@ internal static class DebtCauses
             RunStatus.Skipped => DebtCause.Skipped,
             RunStatus.Cancelled => DebtCause.Cancelled,
             _ when isPaused => DebtCause.Paused,
+            _ when debt.ScheduledMs < task.BusyUntilMs => DebtCause.EarlierRun,
             _ => OfWaiting(task, own: null),
         };
     }
 
     /// <summary>
-    /// Since when an open run keeps later runs from starting. <see cref="long.MaxValue"/> if no run is kept waiting.
+    /// Since when a call, open or lost, keeps later runs from starting. <see cref="long.MaxValue"/> if no run is kept
+    /// waiting.
     /// </summary>
-    public static long HeldBackSinceMs(TaskRecord task)
+    public static long HeldBackSinceMs(TaskRecord task, long nowMs)
     {
         OpenRun[] runs = [.. task.Runs];
-        if (OfWaiting(task, own: null) != DebtCause.EarlierRun)
+        var isBusy = LostContact.IsBusy(task, nowMs);
+        if (!isBusy && OfWaiting(task, own: null) != DebtCause.EarlierRun)
             return long.MaxValue;
 
         // The cause EarlierRun means that at least one run is under way.
-        var beganMs = runs.Where(static run => run.IsUnderWay).Min(static run => run.ScheduledMs + run.DelayMs);
+        var beganMs = isBusy
+            ? LostContact.BusySinceMs(task)
+            : runs.Where(static run => run.IsUnderWay).Min(static run => run.ScheduledMs + run.DelayMs);
 
         // The earliest of these counts: the queued time, the next run, and the open runs that have not begun. With
         // overlap = skip nothing waits, so the times that were skipped since the run began count too.

@@ -35,7 +35,9 @@ internal static class RetryRunHandler
                 throw new UnreachableException($"No verdict on a retry: {verdict}.");
         }
 
-        void Store(TaskRecord after) => tables.Change(record, RetryWindow.Retry(after, command, tables.Version));
+        // A person's retry does not wait for the timeout of a lost contact.
+        void Store(TaskRecord after) =>
+            tables.Change(record, RetryWindow.Retry(after with { BusyUntilMs = 0 }, command, tables.Version));
 
         ApplyResult Retried(long sequence, long scheduledMs)
         {

@@ -83,6 +83,9 @@ internal static class RunTaskHandler
             OwnBodies = addsBody
                 ? OwnBodies.Add(record.OwnBodies, new OwnBody(scheduledMs, body), record.Runs)
                 : record.OwnBodies,
+
+            // A person's run does not wait for the timeout of a lost contact.
+            BusyUntilMs = 0,
         };
         tables.Change(record, after);
         tables.Changes.NoteRun(record, run, body);

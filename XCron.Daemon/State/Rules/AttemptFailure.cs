@@ -14,28 +14,41 @@ internal static class AttemptFailure
     /// </summary>
     public const long LostAfterMs = 10_000;
 
+    /// <summary>After this time, any 5xx may be a gateway's. Azure's App Service gives up with 500 after 230 s.</summary>
+    private const long AnyErrorLosesAfterMs = 120_000;
+
     /// <summary>The timer of a gateway, or our own, can fire a little early.</summary>
     private const long ToleranceMs = 100;
 
     /// <param name="httpStatus">0 if no response came: the connection was closed, timed out, or its node died.</param>
     /// <param name="wasSent">Whether the service may have got the request.</param>
-    public static FailureKind Of(int httpStatus, bool wasSent, long tookMs, long timeoutMs)
+    /// <param name="countsLateErrors">False before <see cref="Rule.MoreGatewayErrors"/>.</param>
+    public static FailureKind Of(
+        int httpStatus, bool wasSent, long tookMs, long timeoutMs, bool countsLateErrors = true)
     {
         if (httpStatus == 0 && !wasSent)
             return FailureKind.NoConnection;
 
-        // Heroku and Varnish give up with 503, Apache with 502, and Cloudflare with 520 and above.
-        var lacksVerdict = httpStatus is 0 or (>= 502 and <= 504) or (>= 520 and <= 529);
+        var lacksVerdict = LacksVerdict(httpStatus);
         if (lacksVerdict && tookMs + ToleranceMs >= Math.Min(LostAfterMs, timeoutMs))
+            return FailureKind.LostContact;
+        if (countsLateErrors && httpStatus >= 500 && tookMs + ToleranceMs >= AnyErrorLosesAfterMs)
             return FailureKind.LostContact;
         if (httpStatus is 429 or 503)
             return FailureKind.Busy;
         return lacksVerdict ? FailureKind.GatewayError : FailureKind.ErrorResponse;
     }
 
-    /// <summary>For an attempt that the state has recorded.</summary>
-    public static FailureKind Of(TaskRecord task, FinishedRun attempt) =>
-        Of(attempt.HttpStatus, wasSent: attempt.Work != Work.NotStarted, attempt.TookMs, task.Definition.TimeoutMs);
+    /// <summary>For an attempt that the state has recorded. Its work shows how its sender has judged it.</summary>
+    public static FailureKind Of(TaskRecord task, FinishedRun attempt) => Of(
+        attempt.HttpStatus, wasSent: attempt.Work != Work.NotStarted, attempt.TookMs, task.Definition.TimeoutMs,
+        countsLateErrors: attempt.Work >= Work.Unknown);
+
+    /// <summary>
+    /// Whether no response came (0), or one that gateways send in place of the service's. Heroku and Varnish give up
+    /// with 503, Apache with 502, and Cloudflare with 520 and above.
+    /// </summary>
+    public static bool LacksVerdict(int httpStatus) => httpStatus is 0 or (>= 502 and <= 504) or (>= 520 and <= 529);
 
     /// <summary>
     /// Until when the service may work on a recorded attempt that has lost contact. 0 for any other attempt, and for a

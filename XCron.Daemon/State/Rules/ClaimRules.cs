@@ -66,17 +66,22 @@ internal static class ClaimRules
     public static bool MaySendAgain(TaskRecord record, OpenRun run) =>
         run.IsUnsent || !record.Definition.IsSentAtMostOnce;
 
-    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
+    /// <param name="hasFallback">Only for <see cref="FormerJobRetry"/>.</param>
     public static TaskRecord? Grant(
         TaskRecord record, ClaimRun claim, OwnerSession session, Ownership owners, long nowMs,
-        ClusterVersion version, bool hasFallback = false) =>
-        claim.Action switch
+        ClusterVersion version, bool hasFallback = false)
+    {
+        // The claim is about the attempt of a dead node, on which the service may still work.
+        if (claim.RetryAtMs != 0 && version.Has(Rule.TasksWaitOutLostCalls))
+            record = LostContact.WithBusyUntil(record, claim.RetryAtMs);
+
+        return claim.Action switch
         {
             ClaimAction.Start => DueRules.Start(record, claim, session, nowMs, version),
             ClaimAction.StartBeside => DueRules.StartBeside(record, claim, session, nowMs, version),
-            ClaimAction.Retry => Retry(record, claim, session, nowMs),
+            ClaimAction.Retry => Retry(record, claim, session, nowMs, version),
             ClaimAction.Reclaim => Reclaim(record, claim, session, owners, nowMs),
-            ClaimAction.WaitOut => WaitOut(record, claim, owners, nowMs),
+            ClaimAction.WaitOut => WaitOut(record, claim, owners, nowMs, version),
             ClaimAction.GiveUp => GiveUp(record, claim, owners, nowMs),
             ClaimAction.Queue => DueRules.Queue(record, claim, nowMs),
             ClaimAction.SkipDue => DueRules.SkipDue(record, claim, session, nowMs),
@@ -91,6 +96,7 @@ internal static class ClaimRules
             ClaimAction.KeepFailed => KeepFailed(record, claim, nowMs),
             _ => throw new UnreachableException($"{claim.Action} is no claim that changes a record."),
         };
+    }
 
     /// <summary>Keeps a failed one-time task beyond its usual removal, so that a person can still retry it.</summary>
     private static TaskRecord? KeepFailed(TaskRecord record, ClaimRun claim, long nowMs) =>
@@ -102,7 +108,8 @@ internal static class ClaimRules
     /// Starts the next attempt of a waiting run. That is a retry, or the first attempt of a manual run or of a
     /// follower's run.
     /// </summary>
-    private static TaskRecord? Retry(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
+    private static TaskRecord? Retry(
+        TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
         if (RunOf(record, claim) is not { IsUnderWay: false } run)
             return null;
@@ -110,6 +117,8 @@ internal static class ClaimRules
         if (!isDue || run.IsHeldBy(isPaused: record.Phase == TaskPhase.Paused))
             return null;
 
+        if (run.HasLostContact && RetryTime.NextRunMs(record, run, version) <= nowMs)
+            run = run with { IsLastTry = true };
         var mustWaitForOtherRun = record.Runs.CountUnderWay() != 0 && record.Definition.Overlap != Overlap.Allow;
         return mustWaitForOtherRun ? null : NextAttempt(record, run, session, nowMs);
     }
@@ -136,13 +145,15 @@ internal static class ClaimRules
     /// Records that a lost attempt has lost contact with its service. The run frees its slot, and waits for its retry.
     /// The attempt may never have been sent, so it does not count towards max_attempts.
     /// </summary>
-    private static TaskRecord? WaitOut(TaskRecord record, ClaimRun claim, Ownership owners, long nowMs)
+    private static TaskRecord? WaitOut(
+        TaskRecord record, ClaimRun claim, Ownership owners, long nowMs, ClusterVersion version)
     {
         if (LostRunOf(record, claim, owners, nowMs) is not { State: RunState.Claimed, Job: null } run)
             return null;
         var failed = WorkRules.Fail(run, WorkRules.LostAttemptOf(run, nowMs));
         var waiting = failed.AwaitRetry(claim.RetryAtMs, mayBeAccepted: false);
-        return record.WithRun(waiting with { Failures = run.Failures });
+        return record.WithRun(
+            waiting with { Failures = run.Failures, HasLostContact = version.Has(Rule.TasksWaitOutLostCalls) });
     }
 
     /// <summary>

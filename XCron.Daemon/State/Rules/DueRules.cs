@@ -49,11 +49,11 @@ internal static class DueRules
 
     public static TaskRecord? Queue(TaskRecord record, ClaimRun claim, long nowMs)
     {
-        // A due time does not wait for a run that is waiting for its retry. The owner claims Start instead, which ends
-        // that run.
+        // A due time waits for an attempt on which the service may be working. If a run only waits for its retry, the
+        // owner claims Start instead, which ends that run.
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0)
             return null;
-        if (record.Runs.CountUnderWay() == 0)
+        if (record.Runs.CountUnderWay() == 0 && record.BusyUntilMs == 0)
             return null;
 
         // The next run is due, so waiting runs are not retried.

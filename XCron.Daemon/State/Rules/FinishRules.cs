@@ -70,15 +70,18 @@ internal static class FinishRules
     {
         var result = ResultOf(record, run, attempt, session, version);
         var asksForRetry = attempt is { Outcome: AttemptOutcome.Failed, Pause: false, RetryAtMs: not 0 };
+        var hasLostContact = attempt.BusyUntilMs != 0;
+        record = LostContact.WithBusyUntil(record, attempt.BusyUntilMs);
 
-        // A run gets no retry if a later due time has come during its attempt.
-        var isRetried = asksForRetry && !RunEnding.HasNextCome(record, run, version);
+        // A run gets no retry if a later due time has come during its attempt, unless that time waits for it.
+        var nextRunWaits = hasLostContact && LostContact.HoldsOtherRuns(record);
+        var isRetried = asksForRetry && (nextRunWaits || !RunEnding.HasNextCome(record, run, version));
 
         // With must_report, a bare 2xx proves nothing. It may come from a login page, or a report may be on its way.
         var isUnreported = version.Has(Rule.ManualTasks)
             && attempt is { HttpStatus: >= 200 and < 300, Work: (int)Work.Unknown };
 
-        if (MayWorkerHaveJob(run, attempt, isUnreported))
+        if (MayWorkerHaveJob(run, attempt, isUnreported, version))
             return AwaitWorker(record, run, result, attempt, isRetried);
         if (!isRetried)
             return End(record, result, attempt, version);
@@ -86,7 +89,8 @@ internal static class FinishRules
         // Without a clear response, a worker may have the long job, so its token must stay valid.
         var mayBeAccepted = attempt.HttpStatus == NoResponse || isUnreported;
         var waiting = WorkRules.Fail(run, result).AwaitRetry(attempt.RetryAtMs, mayBeAccepted);
-        return record.WithRun(waiting with { EarliestRetryMs = attempt.EarliestRetryMs });
+        return record.WithRun(
+            waiting with { EarliestRetryMs = attempt.EarliestRetryMs, HasLostContact = hasLostContact });
     }
 
     private static FinishedRun ResultOf(
@@ -118,15 +122,16 @@ internal static class FinishRules
     /// Whether a worker may have the long job although the attempt has failed. For example, the first attempt of
     /// Monday's run times out, and a gateway answers the second with 502. The first may still have started a worker.
     /// </summary>
-    private static bool MayWorkerHaveJob(OpenRun run, FinishAttempt attempt, bool isUnreported)
+    private static bool MayWorkerHaveJob(OpenRun run, FinishAttempt attempt, bool isUnreported, ClusterVersion version)
     {
         if (run.Job is not { IsRevoked: false } job)
             return false;
         if (attempt.InDoubt)
             return true;
 
-        var isRefusedByService = !isUnreported && IsFromService(attempt);
-        return job.IsInDoubt && !isRefusedByService;
+        var lacksVerdict = AttemptFailure.LacksVerdict(attempt.HttpStatus)
+            && (attempt.HttpStatus <= 504 || version.Has(Rule.MoreGatewayErrors));
+        return job.IsInDoubt && (isUnreported || lacksVerdict);
     }
 
     /// <summary>Treats the long job as accepted, so that it keeps its slot and no other run starts beside it.</summary>
@@ -149,12 +154,6 @@ internal static class FinishRules
             return RunEnding.Cut(attempt.Answer, RunEnding.MaxAnswerCharacters);
         return version.Has(Rule.OneTimeAnswers) ? Utf8Text.Cut(attempt.Answer, MaxOneTimeAnswerBytes) : "";
     }
-
-    /// <summary>
-    /// Whether the service itself has responded. The statuses 502 to 504 usually come from a gateway.
-    /// </summary>
-    private static bool IsFromService(FinishAttempt attempt) =>
-        attempt.HttpStatus is not (NoResponse or 502 or 503 or 504);
 
     private static TaskRecord End(TaskRecord record, FinishedRun result, FinishAttempt attempt, ClusterVersion version)
     {

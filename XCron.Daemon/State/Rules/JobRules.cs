@@ -73,17 +73,17 @@ internal static class JobRules
         var error = isSilent
             ? RunErrors.JobSilent.With($"{since:s}Z", job.HeartbeatMs / 1000.0)
             : RunErrors.JobTimeout.With(job.TimeoutMs / 1000.0);
-        var mayRetry = RunEnding.MayRetry(record, run, version, hasFallback)
-            && !(IsOnlyAnswered(run) && version.Has(Rule.UnreportedJobsEnd));
-        return Fail(record, run, error, Work.InDoubt, mayRetry, nowMs, expireAtMs);
+        var mayRetry = !(IsOnlyAnswered(run) && version.Has(Rule.UnreportedJobsEnd));
+        var retryAtMs = mayRetry ? PlanRetry(record, run, Work.InDoubt, nowMs, version, hasFallback) : 0;
+        return Fail(record, run, error, Work.InDoubt, retryAtMs, nowMs, expireAtMs);
     }
 
     /// <summary>
-    /// Ends a worker's attempt as failed, and plans a retry if there is one left. If a person has cancelled the job,
-    /// the run ends as cancelled.
+    /// Ends a worker's attempt as failed. The run ends too if <paramref name="retryAtMs"/> is 0. If a person has
+    /// cancelled the job, the run ends as cancelled.
     /// </summary>
     public static TaskRecord Fail(
-        TaskRecord record, OpenRun run, string error, Work work, bool mayRetry, long nowMs, long expireAtMs)
+        TaskRecord record, OpenRun run, string error, Work work, long retryAtMs, long nowMs, long expireAtMs)
     {
         if (run.State == RunState.Stopping)
             return RunEnding.End(record, run.EndedAs(RunStatus.Cancelled, nowMs) with { Work = work }, expireAtMs);
@@ -96,21 +96,15 @@ internal static class JobRules
             ProgressMillionths = (int)Math.Round((run.Job.Progress ?? 0) * FinishedRun.Whole),
         };
 
-        var retryAtMs = mayRetry ? PlanRetry(record, run, work, nowMs) : 0;
         return retryAtMs != 0
             ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))
             : RunEnding.End(record, failure, expireAtMs);
     }
 
-    /// <summary>
-    /// Whether the current attempt has got a 2xx, and no worker has reported. The service may have done the work within
-    /// the request. Such a run is still open only because an earlier attempt may have started a worker.
-    /// </summary>
-    private static bool IsOnlyAnswered(OpenRun run) =>
-        !run.IsConfirmedByWorker && run.LastAttempt is { HttpStatus: >= 200 and < 300 };
-
-    /// <summary>The time of the next attempt, or 0 if there is none.</summary>
-    private static long PlanRetry(TaskRecord record, OpenRun run, Work work, long nowMs)
+    /// <summary>The time of the next attempt after a worker has failed, or 0 if there is none.</summary>
+    /// <param name="hasFallback">Only for <see cref="FormerJobRetry"/>.</param>
+    public static long PlanRetry(
+        TaskRecord record, OpenRun run, Work work, long nowMs, ClusterVersion version, bool hasFallback)
     {
         // The state has no random numbers, so the jitter is derived from the task's id and the time.
         const int Steps = 1000;
@@ -119,8 +113,18 @@ internal static class JobRules
         {
             IsOfWorker = true, MayHaveLeftWorker = work >= Work.Unknown,
         };
-        return RetryTime.Of(EncodedDefinition.Decode(record.DefinitionBytes), record, run, failed, chance);
+        var definition = EncodedDefinition.Decode(record.DefinitionBytes);
+        return version.Has(Rule.OneBackoff)
+            ? RetryTime.Of(definition, record, run, failed, chance, version)
+            : FormerJobRetry.Of(definition, record, run, failed, chance, version, hasFallback);
     }
+
+    /// <summary>
+    /// Whether the current attempt has got a 2xx, and no worker has reported. The service may have done the work within
+    /// the request. Such a run is still open only because an earlier attempt may have started a worker.
+    /// </summary>
+    private static bool IsOnlyAnswered(OpenRun run) =>
+        !run.IsConfirmedByWorker && run.LastAttempt is { HttpStatus: >= 200 and < 300 };
 
     /// <summary>The secrets of all tokens of a run, oldest first, after another attempt was claimed.</summary>
     private static ByteString SecretsAfterClaim(TaskRecord record, LongJob? earlier, ByteString newSecret)

@@ -19,7 +19,7 @@ internal static class ReportRules
     public const int MaxLogBytes = 8 * 1024;
 
     /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
-    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
+    /// <param name="hasFallback">Only for <see cref="FormerJobRetry"/>.</param>
     public static (int Code, TaskRecord? After) Judge(
         TaskRecord? record, ReportRun report, ClusterVersion version, bool hasFallback)
     {
@@ -82,8 +82,9 @@ internal static class ReportRules
             return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
 
         var error = string.IsNullOrEmpty(message) ? RunErrors.JobFailed.English : RunErrors.JobFailedWith.With(message);
-        var mayRetry = !report.NoRetry && RunEnding.MayRetry(record, run, version, hasFallback);
-        var after = JobRules.Fail(record, run, error, Work.Failed, mayRetry, report.NowMs, report.ExpireAtMs);
+        var retryAtMs =
+            report.NoRetry ? 0 : JobRules.PlanRetry(record, run, Work.Failed, report.NowMs, version, hasFallback);
+        var after = JobRules.Fail(record, run, error, Work.Failed, retryAtMs, report.NowMs, report.ExpireAtMs);
         return (ResultCode.Ok, after);
     }
 

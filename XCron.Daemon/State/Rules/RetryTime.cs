@@ -5,131 +5,161 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Computes when a failed run gets its next attempt. The owner's <c>RetryPolicy</c> calls these pure functions for
-/// requests. <see cref="JobRules"/> calls them in the applier for long jobs, so old logs depend on those results.
+/// Computes when a failed run gets its next attempt, by the rule in docs/guides/retries.md. The sender of a request
+/// calls these pure functions. The applier calls them when the worker of a long job has failed, so another result for
+/// that case needs a new cluster version.
 /// </summary>
 internal static class RetryTime
 {
-    // The defaults. A periodic task with retry.for uses them without storing them, so old logs depend on their values.
+    // The defaults. A task with retry.for uses them without storing them, so old logs depend on their values.
     public const int UsualAttempts = 5;
     public const long UsualMinBackoffMs = 1000;
     public const long UsualMaxBackoffMs = 300_000;
     public const long UsualPeriodicForMs = 3_600_000;
 
-    private const long MaxAfterLostContactMs = 4 * 3_600_000;
+    /// <summary>With retry.for, a longer Retry-After is cut. It may be a mistake, such as a Unix time.</summary>
+    public const long MaxRetryAfterMs = 3_600_000;
+
+    /// <summary>An attempt is planned at least this long before a hard limit, so that it begins in time.</summary>
+    public const long LeadMs = 250;
+
+    /// <summary>Even the last attempt does not follow the previous one sooner.</summary>
+    private const long MinWaitMs = 500;
+
+    private const long MaxAfterLostContactMs = 3_600_000;
+    private const double Growth = 1.5;
+    private const double GrowthOfCounted = 2;
     private const double Jitter = 0.2;
+    private const long Never = long.MaxValue;
 
-    /// <summary>With retry.for, a one-time run that has been failing for 100 s waits about 10 s.</summary>
-    private const double ShareOfAge = 0.1;
-
-    /// <summary>
-    /// That wait is also at most this value times the square of the failures. This matters for a run that has had few
-    /// attempts in a long time, because it waited for the node's budget for retries. One more failure would otherwise
-    /// delay it by minutes.
-    /// </summary>
-    private const double MsPerSquaredFailure = 100;
-
-    /// <summary>
-    /// The time of the next attempt, or 0 if there is none. <paramref name="chance"/> is from 0 to 1, and selects the
-    /// jitter.
-    /// </summary>
-    public static long Of(TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
+    /// <summary>The time of the next attempt, or 0 if there is none.</summary>
+    /// <param name="chance">From 0 to 1. It selects the jitter.</param>
+    public static long Of(
+        TaskDefinition definition, TaskRecord task, OpenRun run, Attempt failed, double chance, ClusterVersion version)
     {
-        if (WasLast(definition, record, run, failed))
+        if (run.Flags.HasFlag(RunFlags.Dismissed) || !HasAttemptLeft(definition, task, run, failed))
             return 0;
 
-        var retryAtMs = failed.EndMs + BackoffMs(definition, run, failed, chance);
-        if (failed.HasLostContact)
-            retryAtMs = Math.Max(retryAtMs, AfterLostContactMs(record, run, failed));
-        return WithinLimits(record, run, failed, retryAtMs);
+        var earliestMs = EarliestMs(definition, run, failed, chance);
+        var wantedMs = Math.Max(earliestMs, WantedMs(definition, run, failed, chance));
+        var retryAtMs = task.Ordering.RetriesUntilDone(run)
+            ? wantedMs
+            : WithinLimits(task, run, failed, earliestMs, wantedMs, NextRunMs(task, run, version));
+        return retryAtMs == Never ? 0 : retryAtMs;
     }
 
     /// <summary>
-    /// Moves a retry forward to the run's last attempt if it would come later. Returns 0 if no attempt fits before the
-    /// end of retry.for, the deadline or the next run.
+    /// When the next run is due, or 0 if it has come already. long.MaxValue if no next run ends the retries of this
+    /// one: in a paused task it never starts, with in_order it waits, and a backfill goes on beside the schedule.
     /// </summary>
-    public static long WithinLimits(TaskRecord record, OpenRun run, Attempt failed, long retryAtMs)
+    public static long NextRunMs(TaskRecord task, OpenRun run, ClusterVersion version)
     {
-        retryAtMs = LastAttempt.Limit(record, run, failed, retryAtMs);
-        return retryAtMs < LastAttempt.NextRunMs(record, run) ? retryAtMs : 0;
-    }
-
-    /// <summary>
-    /// Whether the attempt that has just failed is the last one, if a follower waits for the failure of the run. Such a
-    /// follower is a fallback or an alarm, which the default must not delay for an hour.
-    /// </summary>
-    public static bool IsLastBeforeFallback(TaskRecord record, OpenRun run, bool hasLostContact)
-    {
-        var hasDefault =
-            record.Definition.RetryForMs == UsualPeriodicForMs && record.Definition.Type == TaskType.Periodic;
-        var hasTriedEnough = run.Failures + 1 >= UsualAttempts || (hasLostContact && run.UnknownAttempts > 0);
-        return hasDefault && hasTriedEnough && !record.Ordering.RetriesUntilDone(run);
+        if (RunEnding.HasNextCome(task, run, version))
+            return 0;
+        var goesOn = task.Phase == TaskPhase.Paused || task.Ordering.RetriesPastNextTime || run.IsOfBackfill;
+        return goesOn || task.NextRunMs == 0 ? Never : task.NextRunMs;
     }
 
     /// <summary>With in_order: after how many failures the task counts as failing, although its run goes on.</summary>
-    public static int AttemptsUntilFailing(TaskRecord record) =>
-        record.Definition.RetryForMs != 0 ? UsualAttempts : record.Definition.MaxAttempts;
+    public static int AttemptsUntilFailing(TaskRecord task) =>
+        task.Definition.RetryForMs != 0 ? UsualAttempts : task.Definition.MaxAttempts;
 
-    /// <summary>Whether the number of attempts ends the run.</summary>
-    private static bool WasLast(TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed)
+    public static bool HasAttemptLeft(TaskDefinition definition, TaskRecord task, OpenRun run, Attempt failed)
     {
         // With in_order, a run goes on for as long as its time is owed. But max_attempts 1 promises a single request.
-        if (record.Ordering.RetriesUntilDone(run))
-            return definition is { RetryForMs: 0, MaxAttempts: 1 };
+        if (task.Ordering.RetriesUntilDone(run))
+            return definition is not { RetryForMs: 0, MaxAttempts: 1 };
         if (definition.RetryForMs == 0)
-            return run.Failures + 1 >= definition.MaxAttempts;
+            return run.Failures + 1 < definition.MaxAttempts;
 
+        // Each such attempt of a long job may have left a worker behind.
         var countsWorkers = failed.MayHaveLeftWorker && definition.Type == TaskType.Periodic;
-        return countsWorkers && run.UnknownAttempts + 1 >= UsualAttempts;
+        return !countsWorkers || run.UnknownAttempts + 1 < UsualAttempts;
     }
 
-    /// <summary>The wait after the end of any failed attempt.</summary>
-    private static long BackoffMs(TaskDefinition definition, OpenRun run, Attempt failed, double chance)
+    /// <summary>The wait that no limit shortens: the timeout, Retry-After, and a backoff that the task has set.</summary>
+    private static long EarliestMs(TaskDefinition definition, OpenRun run, Attempt failed, double chance)
     {
-        if (definition.RetryForMs == 0)
-        {
-            var maxMs = definition.MaxBackoffMs;
-            var countedMs = Vary(Doubled(definition.MinBackoffMs, run.Failures, maxMs), maxMs, chance);
-            return Math.Max(1, Math.Max(countedMs, Math.Min(failed.RetryAfterMs, maxMs)));
-        }
+        if (definition.RetryForMs != 0)
+            return Math.Max(failed.EarliestMs(MaxRetryAfterMs), failed.EndMs + MinWaitMs);
 
-        var failures = run.Failures + 1.0;
-        var ageMs = failed.EndMs - failed.SinceMs(run);
-        var usualMs = definition.Type == TaskType.Periodic
-            ? Doubled(UsualMinBackoffMs, run.Failures, UsualMaxBackoffMs)
-            : Math.Max(UsualMinBackoffMs, Math.Min(ShareOfAge * ageMs, MsPerSquaredFailure * failures * failures));
-        return Math.Max(Vary(usualMs, UsualMaxBackoffMs, chance), Math.Max(failed.RetryAfterMs, failed.BadRunWaitMs));
+        var maxMs = definition.MaxBackoffMs;
+        var backoffMs = Vary(Grow(definition.MinBackoffMs, GrowthOfCounted, run.Failures, maxMs), 1, maxMs, chance);
+        return Math.Max(failed.EarliestMs(maxMs), failed.EndMs + backoffMs);
     }
 
     /// <summary>
-    /// The service may work until the timeout, so the next attempt begins no earlier. The distance doubles with each
-    /// further loss. With a timeout of ten minutes, the attempts begin after 0, 10 and 30 minutes.
+    /// After attempts that have ended, the waits are 1 s, 1.5 s, 2.25 s and so on. After lost contacts, the distance
+    /// between the starts grows in the same way, from the timeout.
     /// </summary>
-    private static long AfterLostContactMs(TaskRecord record, OpenRun run, Attempt failed)
+    private static long WantedMs(TaskDefinition definition, OpenRun run, Attempt failed, double chance)
     {
-        // If the end of an outage has brought this attempt forward, the later ones keep their times.
-        var plannedMs = failed.StartMs;
-        if (AttemptFailure.MayWorkUntilMs(record, run.LastAttempt) != 0 && !run.IsAskedFor)
-            plannedMs = Math.Max(plannedMs, run.LastAttempt!.StartMs + DistanceMs(run.UnknownAttempts - 1));
-        return plannedMs + DistanceMs(run.UnknownAttempts);
+        if (failed.HasLostContact)
+        {
+            var timeoutMs = failed.BusyUntilMs - failed.StartMs;
+            var distanceMs = Grow(timeoutMs, Growth, run.UnknownAttempts, MaxAfterLostContactMs);
+            return failed.StartMs + Vary(distanceMs, timeoutMs, MaxAfterLostContactMs, chance);
+        }
 
-        long DistanceMs(int earlierLosses) =>
-            Doubled(record.Definition.TimeoutMs, earlierLosses, MaxAfterLostContactMs);
+        if (definition.RetryForMs == 0)
+            return 0;
+        var waitMs = Grow(UsualMinBackoffMs, Growth, run.Failures, UsualMaxBackoffMs);
+        return failed.EndMs + Vary(waitMs, 1, UsualMaxBackoffMs, chance);
     }
 
-    private static long Doubled(long firstMs, int times, long maxMs)
+    /// <summary>
+    /// An attempt that would come after the end of retry.for or the deadline is moved forward to that limit, so that a
+    /// shorter outage loses no run.
+    /// </summary>
+    private static long WithinLimits(
+        TaskRecord task, OpenRun run, Attempt failed, long earliestMs, long wantedMs, long nextRunMs)
     {
-        var waitMs = Math.Max(1, firstMs);
+        var sinceMs = run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs;
+        var lastMs = task.Definition.RetryForMs == 0 ? Never : RetryWindow.EndOfRetryForMs(task, sinceMs);
+        if (failed.HasLostContact)
+        {
+            // One attempt that has waited for a timeout may come after retry.for and after the next run's time.
+            var hasWaited = AttemptFailure.MayWorkUntilMs(task, run.LastAttempt) != 0;
+            if (run.IsLastTry || (hasWaited && failed.StartMs >= lastMs))
+                return Never;
+            lastMs = Math.Max(earliestMs, Math.Min(lastMs, nextRunMs));
+        }
+        else if (task.RetriesForTime)
+        {
+            lastMs -= LeadMs;
+        }
+        else if (failed.IsOfWorker && failed.StartMs < lastMs)
+        {
+            // A worker can take longer than retry.for, and its failure is still worth one retry.
+            lastMs = Math.Max(lastMs, earliestMs);
+        }
+
+        lastMs = Math.Min(lastMs, RetryWindow.RetryDeadlineOf(task, run) - LeadMs);
+        var retryAtMs = earliestMs <= lastMs ? Math.Min(wantedMs, lastMs) : Never;
+        if (task.RetriesForTime)
+        {
+            // The last attempt of a one-time run comes whatever Retry-After says.
+            var dueMs = Math.Max(LastAttempt.DueMs(task, run, sinceMs, failed.StartMs), failed.EarliestMs(0) + 1);
+            retryAtMs = dueMs <= lastMs ? Math.Min(retryAtMs, dueMs) : retryAtMs;
+        }
+
+        var nextRunWaits = failed.HasLostContact && LostContact.HoldsOtherRuns(task);
+        return retryAtMs < nextRunMs || nextRunWaits ? retryAtMs : Never;
+    }
+
+    /// <summary>Math.Pow can differ between machines in its last digit, which the applier must not.</summary>
+    private static double Grow(long firstMs, double growth, int times, long maxMs)
+    {
+        double waitMs = Math.Max(1, firstMs);
         for (var i = 0; i < times && waitMs < maxMs; i++)
-            waitMs *= 2;
+            waitMs *= growth;
         return Math.Min(waitMs, maxMs);
     }
 
-    /// <summary>Even the longest wait varies, so that runs that failed together are not retried together.</summary>
-    private static long Vary(double waitMs, long maxMs, double chance)
+    /// <summary>Even the shortest and the longest wait vary, so that runs are not retried together.</summary>
+    private static long Vary(double waitMs, long minMs, long maxMs, double chance)
     {
-        waitMs = Math.Min(waitMs, maxMs);
-        var leastMs = waitMs * (1 - Jitter);
+        var leastMs = Math.Max(waitMs * (1 - Jitter), minMs);
         var mostMs = Math.Min(waitMs * (1 + Jitter), maxMs);
         return (long)(leastMs + ((mostMs - leastMs) * chance));
     }
@@ -137,8 +167,11 @@ internal static class RetryTime
     /// <summary>When an attempt began and ended, and the shortest wait that the service has asked for.</summary>
     public readonly record struct Attempt(long StartMs, long EndMs, long RetryAfterMs = 0)
     {
-        /// <summary>Never for a long job, whose worker reports by itself.</summary>
-        public bool HasLostContact { get; init; }
+        /// <summary>
+        /// After a lost contact: the end of the timeout. 0 otherwise, and for a long job, whose worker reports by
+        /// itself.
+        /// </summary>
+        public long BusyUntilMs { get; init; }
 
         /// <summary>For a long job: whether a worker may go on with this attempt.</summary>
         public bool MayHaveLeftWorker { get; init; }
@@ -146,14 +179,10 @@ internal static class RetryTime
         /// <summary>Whether the worker of a long job has failed, and not a request.</summary>
         public bool IsOfWorker { get; init; }
 
-        /// <summary>A longer wait for a run that fails while others at its URL succeed, or 0.</summary>
-        public long BadRunWaitMs { get; init; }
+        public bool HasLostContact => BusyUntilMs != 0;
 
-        /// <summary>From when retry.for counts.</summary>
-        public long SinceMs(OpenRun run) => run.RetrySinceMs != 0 ? run.RetrySinceMs : StartMs;
-
-        /// <summary>The end of the attempt at the service, at the latest.</summary>
-        public long OverMs(TaskRecord task) =>
-            HasLostContact ? Math.Max(EndMs, StartMs + task.Definition.TimeoutMs) : EndMs;
+        /// <summary>When the timeout and Retry-After are over.</summary>
+        public long EarliestMs(long maxRetryAfterMs) =>
+            Math.Max(BusyUntilMs, EndMs + Math.Min(RetryAfterMs, maxRetryAfterMs));
     }
 }

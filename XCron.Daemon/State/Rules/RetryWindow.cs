@@ -20,9 +20,10 @@ internal static class RetryWindow
     public static long LastStartMs(TaskRecord task, OpenRun run, ClusterVersion version)
     {
         if (!task.RetriesForTime)
-            return run.IsFailing && version.Has(Rule.RetriesObeyPeople) ? LastRetryMs(task, run) : long.MaxValue;
+            return version.Has(Rule.RetriesObeyPeople) ? LastRetryMs(task, run, version) : long.MaxValue;
 
-        var lastMs = LastStartMs(task, run, run.RetrySinceMs);
+        // The attempt after a lost contact may come after retry.for.
+        var lastMs = LastStartMs(task, run, run.HasLostContact ? 0 : run.RetrySinceMs);
         if (!run.IsAskedFor)
             return lastMs;
 
@@ -69,6 +70,10 @@ internal static class RetryWindow
         run.IsOfBackfill || task.IsDelayedByBackfill(run.ScheduledMs)
             ? long.MaxValue
             : DeadlineOf(task, run.ScheduledMs + run.DelayMs);
+
+    /// <summary>The deadline that ends the retries of a run of any task.</summary>
+    public static long RetryDeadlineOf(TaskRecord task, OpenRun run) =>
+        task.RetriesForTime ? DeadlineOf(task, run) : PeriodicDeadlineOf(task, run);
 
     /// <summary>
     /// Ends the hold of a pause. retry.for counts anew, so that the run gets another attempt however long the pause
@@ -212,14 +217,23 @@ internal static class RetryWindow
     }
 
     /// <summary>
-    /// For a run that has failed, in any task but a one-time task with retry.for. The deadline limits the retries of
-    /// retry.for, and the attempt after a pause. It does not limit an attempt that a person has asked for.
+    /// For any task but a one-time task with retry.for. The deadline limits every further attempt, unless a person has
+    /// asked for it. A first attempt is skipped at the deadline instead.
     /// </summary>
-    private static long LastRetryMs(TaskRecord task, OpenRun run)
+    private static long LastRetryMs(TaskRecord task, OpenRun run, ClusterVersion version)
     {
+        var endsAll = version.Has(Rule.DeadlinesEndAllRetries);
+        if (!run.IsFailing)
+        {
+            // With max_attempts 1, such a run fails in its own way.
+            var mayHaveBeenSent = run is { Attempt: > 0, IsUnsent: false, IsByHand: false };
+            var isSentAgain = mayHaveBeenSent && !task.Definition.IsSentAtMostOnce;
+            return endsAll && isSentAgain ? PeriodicDeadlineOf(task, run) : long.MaxValue;
+        }
+
         if (run.Flags.HasFlag(RunFlags.Dismissed))
             return 0;
-        var keepsToDeadline = run.IsResumed || (task.Definition.RetryForMs != 0 && run.RetrySinceMs != 0);
+        var keepsToDeadline = run.IsResumed || ((endsAll || task.Definition.RetryForMs != 0) && run.RetrySinceMs != 0);
         return keepsToDeadline ? PeriodicDeadlineOf(task, run) : long.MaxValue;
     }
 

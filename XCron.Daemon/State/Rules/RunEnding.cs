@@ -1,7 +1,6 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Views;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
@@ -91,13 +90,13 @@ internal static class RunEnding
 
     /// <summary>
     /// The next run is due, so all runs that are waiting for a retry end. Manual runs that have not started stay open,
-    /// and so does the run of a backfill.
+    /// and so do the run of a backfill and a run that has lost contact.
     /// </summary>
     public static TaskRecord EndWaitingRetries(TaskRecord record, long nowMs, ulong node)
     {
         foreach (var run in record.Runs)
         {
-            if (run.State != RunState.AwaitingRetry || run.IsOfBackfill)
+            if (run.State != RunState.AwaitingRetry || run.IsOfBackfill || LostContact.GoesFirst(record, run))
                 continue;
             record = MoveToHistory(record, run.LastAttempt ?? new FinishedRun
             {
@@ -116,7 +115,7 @@ internal static class RunEnding
     /// <summary>
     /// Whether a later due time has come during an attempt of the run, so that the run is not retried. For example, an
     /// attempt for Monday is still in progress when Tuesday is due. Tuesday is then queued, starts in parallel or is
-    /// skipped. In each case, that attempt is Monday's last.
+    /// skipped. In each case, that attempt is Monday's last, unless it loses contact.
     /// </summary>
     public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
     {
@@ -135,19 +134,6 @@ internal static class RunEnding
         // Release 0.3 looks for a later skip in the history, which cannot distinguish a due time from a manual run.
         return !version.Has(Rule.OvertakenRuns)
             && record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
-    }
-
-    /// <summary>Whether a run may get another attempt after a failure, if its task's retry has one left.</summary>
-    /// <param name="hasFallback">Whether a follower runs when a run of the task fails.</param>
-    public static bool MayRetry(
-        TaskRecord record, OpenRun run, ClusterVersion version, bool hasFallback, bool hasLostContact = false)
-    {
-        var leavesItToFallback = hasFallback && RetryTime.IsLastBeforeFallback(record, run, hasLostContact);
-        if (HasNextCome(record, run, version) || leavesItToFallback)
-            return false;
-        if (version.Has(Rule.RetriesObeyPeople) && run.Flags.HasFlag(RunFlags.Dismissed))
-            return false;
-        return version.Has(Rule.OvertakenRuns) || !HasLaterRunEnded(record, run);
     }
 
     /// <summary>
@@ -322,7 +308,8 @@ internal static class RunEnding
             return null;
 
         var spec = record.Definition.Spec;
-        var dueMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, spec.StartAtMs) + delayMs;
+        var endMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, record.BusyUntilMs);
+        var dueMs = Math.Max(endMs, spec.StartAtMs) + delayMs;
         var hasHadMaxRuns = spec.MaxRuns != 0 && record.CountedRuns >= spec.MaxRuns;
         var isAfterEnd = spec.EndAtMs != 0 && dueMs > spec.EndAtMs;
         if (hasHadMaxRuns || isAfterEnd)
@@ -334,11 +321,4 @@ internal static class RunEnding
             NextDelayMs = (int)Jitter.DelayMs(record.Id.Value, dueMs, mostJitterMs),
         };
     }
-
-    /// <summary>
-    /// Whether the history has a later time than the run's. Release 0.3 decided by this, and so mistook a later manual
-    /// run for a later due time.
-    /// </summary>
-    private static bool HasLaterRunEnded(TaskRecord record, OpenRun run) =>
-        run.IsFromSchedule && new RecordRunsView(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

@@ -60,9 +60,13 @@ internal static class WorkRules
     public static FinishedRun LostAttemptOf(OpenRun run, long nowMs) =>
         run.EndedAs(RunStatus.Failed, nowMs) with { Error = Lost, Work = Work.Unknown };
 
-    /// <summary>Whether the run waits for its retry because the node of its last attempt was lost.</summary>
+    /// <summary>
+    /// Whether the run waits for its retry because the node of its last attempt was lost. A sender records every other
+    /// failure, and that counts in <see cref="OpenRun.Failures"/>.
+    /// </summary>
     public static bool WaitsOutLostNode(OpenRun run) =>
-        run is { State: RunState.AwaitingRetry, Job: null } && run.LastAttempt?.Error == Lost;
+        run is { State: RunState.AwaitingRetry, Job: null, LastAttempt: { HttpStatus: 0, Work: Work.Unknown } }
+        && run.Failures < run.Attempt;
 
     /// <summary>The end of a run that gets no further attempt after this one, which has failed earlier.</summary>
     public static FinishedRun AfterWait(OpenRun run, FinishedRun last, long nowMs, ClusterVersion version) => last with

@@ -132,6 +132,17 @@ internal sealed record OpenRun
     /// <summary>How many of its attempts have lost contact with the service, or with its worker.</summary>
     public int UnknownAttempts { get; init; }
 
+    /// <summary>
+    /// Whether <see cref="LastAttempt"/> has lost contact with the service. The run then gets another attempt even if
+    /// the next run is due or retry.for has ended. Never set for a long job.
+    /// </summary>
+    public bool HasLostContact { get; init; }
+
+    /// <summary>
+    /// Whether the current attempt follows a lost contact, and began when the next run was due. No retry follows it.
+    /// </summary>
+    public bool IsLastTry { get; init; }
+
     /// <summary>Whether a pause has held its retry, and no attempt has ended since the resume.</summary>
     public bool IsResumed => LastAttempt is { } last && RetrySinceMs > last.EndMs;
 
@@ -341,6 +352,7 @@ internal sealed record OpenRun
         ClaimedBy = OwnerSession.None,
         RetryAtMs = retryAtMs,
         IsUnsent = false,
+        IsLastTry = false,
         Job = Job is null || mayBeAccepted ? Job : Job with { IsRevoked = true, AcceptedMs = 0, Queue = "" },
     };
 

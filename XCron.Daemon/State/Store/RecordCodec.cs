@@ -77,6 +77,7 @@ internal static class RecordCodec
         fields.Text(TaskRecordMessage.FormerNameFieldNumber, record.FormerName);
         if (record.Unresolved is { } unresolved)
             fields.PresentBytes(TaskRecordMessage.UnresolvedTimesFieldNumber, unresolved.Encode());
+        fields.Number(TaskRecordMessage.BusyUntilMsFieldNumber, record.BusyUntilMs);
         fields.End(start);
         return fields.Length;
     }
@@ -157,6 +158,7 @@ internal static class RecordCodec
             Unresolved = fields.Has(TaskRecordMessage.UnresolvedTimesFieldNumber)
                 ? UnresolvedTimes.Read(fields.Bytes(TaskRecordMessage.UnresolvedTimesFieldNumber))
                 : null,
+            BusyUntilMs = fields.Number(TaskRecordMessage.BusyUntilMsFieldNumber),
         };
         fields.RequireEnd("a task");
         return record;
@@ -196,6 +198,8 @@ internal static class RecordCodec
         fields.Number(OpenRunMessage.RetrySinceMsFieldNumber, run.RetrySinceMs);
         fields.Number(OpenRunMessage.UnreportedFieldNumber, run.UnknownAttempts);
         fields.Number(OpenRunMessage.EarliestRetryMsFieldNumber, run.EarliestRetryMs);
+        fields.Flag(OpenRunMessage.LostContactFieldNumber, run.HasLostContact);
+        fields.Flag(OpenRunMessage.LastTryFieldNumber, run.IsLastTry);
         fields.End(start);
     }
 
@@ -258,6 +262,8 @@ internal static class RecordCodec
             RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
             UnknownAttempts = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
             EarliestRetryMs = fields.Number(OpenRunMessage.EarliestRetryMsFieldNumber),
+            HasLostContact = fields.Flag(OpenRunMessage.LostContactFieldNumber),
+            IsLastTry = fields.Flag(OpenRunMessage.LastTryFieldNumber),
             State = StoredRunState.StateOf(session, hasBegun),
         };
         fields.RequireEnd("an open run");

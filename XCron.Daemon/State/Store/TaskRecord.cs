@@ -145,6 +145,16 @@ internal sealed record TaskRecord
         init => _rare = ReferenceEquals(value, Unresolved) ? _rare : (Rare with { Unresolved = value }).OrNull;
     }
 
+    /// <summary>
+    /// Until when the service may work on the task's latest attempt, if that has lost contact. Otherwise 0. It stays
+    /// until another attempt has a result, so it can be in the past. See <c>LostContact</c>.
+    /// </summary>
+    public long BusyUntilMs
+    {
+        get => _rare?.BusyUntilMs ?? 0;
+        init => _rare = value == BusyUntilMs ? _rare : (Rare with { BusyUntilMs = value }).OrNull;
+    }
+
     /// <summary>What it was called before an apply renamed it, or empty.</summary>
     public string FormerName
     {
@@ -257,7 +267,7 @@ internal sealed record TaskRecord
         Runs.IsEmpty: true, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
         ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null, KeptUntilMs: 0, Settled: null, FormerName: "",
-        Unresolved: null,
+        Unresolved: null, BusyUntilMs: 0,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -290,7 +300,7 @@ internal sealed record TaskRecord
         if (run is not { Attempt: 1, IsFromSchedule: true })
             return Math.Max(run.NotBeforeMs, run.ClaimedMs);
 
-        var sinceMs = Math.Max(run.NotBeforeMs, CreateTimeMs);
+        var sinceMs = Math.Max(Math.Max(run.NotBeforeMs, CreateTimeMs), Math.Min(BusyUntilMs, run.ClaimedMs));
         if (Definition.Overlap == Overlap.Allow || LastRun is not { Status: not RunStatus.Skipped } previous)
             return sinceMs;
         return Math.Max(sinceMs, Math.Min(previous.EndMs, run.ClaimedMs));
@@ -523,9 +533,9 @@ internal sealed record TaskRecord
     /// <summary>The fields that most tasks do not have. A record without any of them has no such object.</summary>
     private sealed record RareFields(
         PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill, long KeptUntilMs,
-        SettledTimes? Settled, string FormerName, UnresolvedTimes? Unresolved)
+        SettledTimes? Settled, string FormerName, UnresolvedTimes? Unresolved, long BusyUntilMs)
     {
-        public static readonly RareFields None = new(null, null, null, null, 0, null, "", null);
+        public static readonly RareFields None = new(null, null, null, null, 0, null, "", null, 0);
 
         internal RareFields? OrNull => this == None ? null : this;
     }

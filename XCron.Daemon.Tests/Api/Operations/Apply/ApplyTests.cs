@@ -106,9 +106,9 @@ internal sealed class ApplyTests
         Assert.That(created.Text, Does.Not.Contain("secret"));
         Assert.That(answer.Data.GetProperty("changes")[0].GetRawText(), Is.EqualTo("""
             {"kind":"task","name":"a","action":"update",
-            "fields":["format","callback.headers.Authorization","callback.timeout"],
-            "before":{"format":"@every 1m","callback.headers.Authorization":"***","callback.timeout":60},
-            "after":{"format":"@every 5m","callback.headers.Authorization":"***","callback.timeout":300},
+            "fields":["format","callback.headers.Authorization"],
+            "before":{"format":"@every 1m","callback.headers.Authorization":"***"},
+            "after":{"format":"@every 5m","callback.headers.Authorization":"***"},
             "next_run_before":"1800000060","next_run_after":"1800000300"}
             """.ReplaceLineEndings("")));
         Assert.That(_world.LogLength, Is.EqualTo(entries));
@@ -170,7 +170,7 @@ internal sealed class ApplyTests
 
         Assert.That(turned, Is.EqualTo("update a format; update b format; update c format"));
         Assert.That(
-            renamed, Is.EqualTo("update a format callback.timeout; delete b; delete c; create y; create z"));
+            renamed, Is.EqualTo("update a format; delete b; delete c; create y; create z"));
         Assert.That(_world.Calls.Select(static call => call.Task), Is.EqualTo(new[] { "z", "y", "a" }));
         Assert.That(pruned, Is.EqualTo("delete a; create rest; delete y; delete z"));
         Assert.That(StateFixture.AllOf(_world.Tasks), Has.Count.EqualTo(2));

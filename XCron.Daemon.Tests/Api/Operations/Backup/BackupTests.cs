@@ -56,7 +56,7 @@ internal sealed class BackupTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(lines[0], Does.StartWith("""{"format":"xcron-backup","version":7,"time":"""));
+            Assert.That(lines[0], Does.StartWith("""{"format":"xcron-backup","version":8,"time":"""));
             Assert.That(lines[1..3], Has.All.StartWith("""{"change":{"""));
             Assert.That(lines[3], Is.EqualTo("""{"queue":{"name":"pay","max_concurrent":3}}"""));
             Assert.That(
@@ -151,11 +151,11 @@ internal sealed class BackupTests
     [Test]
     public async Task A_backup_of_a_later_format_is_not_read()
     {
-        var backup = (await _old.Host.SaveAsync("backup")).Replace("\"version\":7", "\"version\":8,\"more\":1");
+        var backup = (await _old.Host.SaveAsync("backup")).Replace("\"version\":8", "\"version\":9,\"more\":1");
 
         var import = await _new.Host.PostAsync(Import, backup);
 
-        Assert.That(import.Message, Does.Contain("the backup has version 8"));
+        Assert.That(import.Message, Does.Contain("the backup has version 9"));
         Assert.That(_new.Host.Replica.Proposed, Is.Empty);
     }
 

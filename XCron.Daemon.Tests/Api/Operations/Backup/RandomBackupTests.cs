@@ -83,12 +83,25 @@ internal sealed class RandomBackupTests
     }
 
     [Test]
+    public async Task A_task_is_restored_while_it_waits_after_a_lost_contact()
+    {
+        var stored = new StoredState();
+
+        await LoseContactAsync(stored);
+
+        Assert.That(
+            stored.NeverSet,
+            Has.None.EndsWith("busy_until_ms").And.None.EndsWith("lost_contact").And.None.EndsWith("last_try"));
+    }
+
+    [Test]
     [Category("Release")]
     public async Task A_restored_state_equals_the_old_one_in_every_stored_field()
     {
         var stored = new StoredState();
         await FailOrderAsync(stored);
         await FailBackfillAsync(stored);
+        await LoseContactAsync(stored);
         var replayed = Environment.GetEnvironmentVariable("XCRON_SEED");
         foreach (var seed in int.TryParse(replayed, out var one) ? [one] : Enumerable.Range(1, Seeds))
         {
@@ -113,6 +126,20 @@ internal sealed class RandomBackupTests
             await world.PassAsync(2);
             await AssertIsRestoredAsync(new ApiHost(state: world.State), world.State, stored, $"after {seconds} s");
         }
+    }
+
+    /// <summary>No random story has slow calls.</summary>
+    private static async Task LoseContactAsync(StoredState stored)
+    {
+        using var world = new JobWorld();
+        world.Respond = world.After(seconds: 15, HttpStatusCode.GatewayTimeout);
+        await world.CreateAsync("job", "* * * * *");
+        await world.PassAsync(130);
+        await AssertIsRestoredAsync(new ApiHost(state: world.State), world.State, stored, "while it is busy");
+
+        world.Clock.Advance(600_000);
+        await world.SendAndHangAsync();
+        await AssertIsRestoredAsync(new ApiHost(state: world.State), world.State, stored, "during its last try");
     }
 
     /// <summary>Random calls rarely make a backfill leave out a step that an earlier one has done.</summary>

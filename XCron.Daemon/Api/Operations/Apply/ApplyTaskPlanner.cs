@@ -42,8 +42,6 @@ internal sealed class ApplyTaskPlanner
     // By name: the valid tasks of the request, the pruned tasks, and the tasks that only follow a rename.
     private readonly Dictionary<string, PlannedItem> _tasks = new(StringComparer.Ordinal);
 
-    // By name: the formats of the tasks of the request.
-    private readonly Dictionary<string, string> _formats = new(StringComparer.Ordinal);
 
     // By name: the results of DepthOf.
     private readonly Dictionary<string, int> _depths = new(StringComparer.Ordinal);
@@ -54,7 +52,7 @@ internal sealed class ApplyTaskPlanner
         _plan = plan;
         _request = request;
         _state = plan.State.Tasks;
-        _validator = new TaskValidator(plan.State, settings, plan.Calendars, _formats);
+        _validator = new TaskValidator(plan.State, settings, plan.Calendars);
         _planner = new TaskPlanner(plan.State, settings, _validator);
         _renames = new Renames(plan, request.Set);
         _set = Encoding.UTF8.GetBytes(request.Set);
@@ -209,7 +207,6 @@ internal sealed class ApplyTaskPlanner
         if (item.Name is null)
             return new ReadTask(item, task, Record: null, renamedFrom, errors);
 
-        _formats[item.Name] = task.Text(TaskFields.Format);
         if (_renames.Register(item.Name, renamedFrom, out var record) is { } refusal)
             errors.Add(refusal);
 

@@ -124,6 +124,10 @@ internal static class RunTables
         .Time("earliest_retry_time", run => run.EarliestRetryMs, (run, value) => run.EarliestRetryMs = value)
             .OnlyInBackups()
             .Doc("The end of an outage can bring its next attempt forward, but not to before this time.")
+        .Flag("lost_contact", run => run.LostContact, (run, value) => run.LostContact = value).OnlyInBackups()
+            .Doc("Whether its last failed attempt has lost contact with the service.")
+        .Flag("last_try", run => run.LastTry, (run, value) => run.LastTry = value).OnlyInBackups()
+            .Doc("Whether its attempt follows a lost contact, and began when the next run was due.")
         .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
     /// <summary>Adds a flag for each bit of <see cref="RunFlags"/>.</summary>

@@ -78,6 +78,8 @@ internal sealed class TaskLineKind : ILineKind
             .OnlyInBackups().Doc("When the finished task is removed.")
         .Time("kept_until", line => line.Record.KeptUntilMs, (line, value) => line.Record.KeptUntilMs = value)
             .OnlyInBackups().Doc("When a failed one-time task is removed that has outlasted expire_time.")
+        .Time("busy_until", line => line.Record.BusyUntilMs, (line, value) => line.Record.BusyUntilMs = value)
+            .OnlyInBackups().Doc("After a lost contact: no run of the task starts before this time.")
         .Count("run_sequence", line => line.Record.RunSequence, (line, value) => line.Record.RunSequence = value)
             .Always().Doc("The highest number in the ids of its runs.")
         .Count("runs_by_hand", line => line.Record.RunsByHand, (line, value) => line.Record.RunsByHand = value)

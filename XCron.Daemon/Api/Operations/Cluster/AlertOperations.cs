@@ -61,7 +61,7 @@ internal sealed class ListAlertsOperation(
                 .Select(one =>
                     IncidentOf(one, current, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
             More = Math.Max(0, open.Length - MaxIncidents),
-            HeldBack = TaskFinder.FindHeldBack(scope).Select(static task =>
+            HeldBack = HeldBackFinder.FindTasks(scope).Select(static task =>
                 new HeldTask { TaskId = task.TaskId, Name = task.Name, Title = task.Title, Since = task.Since!.Value }),
             Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };

@@ -210,6 +210,12 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         if (!before.IsSet(TaskFields.JobTimeout) && !task.Has(TaskFields.MustReport))
             task.Reset(TaskFields.MustReport);
 
+        // A timeout that was enough to accept a long job is too short for doing its work within the call.
+        var stopsBeingLongJob = before.IsSet(TaskFields.JobTimeout) && !task.IsSet(TaskFields.JobTimeout);
+        var isShort = task.Number(TaskFields.Timeout) < DefaultTimeout.Of(isLongJob: false, !task.IsOneShot);
+        if (stopsBeingLongJob && isShort && !task.Has(TaskFields.Timeout))
+            task.Reset(TaskFields.Timeout);
+
         // A URL is required, and the old one will do.
         task.MarkGiven(TaskFields.Url);
         return task.IsOneShot ? TaskValidator.CheckOneShot(ref task) : null;

@@ -19,10 +19,8 @@ namespace XCron.Daemon.Api.Operations.Writes;
 /// <param name="calendars">
 /// The calendars that will exist when the task is stored. Null for the calendars of the state.
 /// </param>
-/// <param name="formats">By name, the formats of the tasks that are stored together with this one.</param>
 internal sealed class TaskValidator(
-    StateAccess state, ApiSettings settings, CalendarTable? calendars = null,
-    IReadOnlyDictionary<string, string>? formats = null)
+    StateAccess state, ApiSettings settings, CalendarTable? calendars = null)
 {
     private static readonly TaskDraft NoTask = TaskDraft.Decode(default);
 
@@ -52,9 +50,7 @@ internal sealed class TaskValidator(
 
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
-    private readonly TaskDefaults _defaults = new(
-        (long)settings.DefaultRetryFor.TotalMilliseconds,
-        name => formats?.GetValueOrDefault(name) ?? state.Tasks.FindByName(name)?.Definition.Format);
+    private readonly TaskDefaults _defaults = new((long)settings.DefaultRetryFor.TotalMilliseconds);
 
     // These reuse the last decoded string, because the tasks of a batch mostly have the same schedule.
     private readonly LastText _formats = new();

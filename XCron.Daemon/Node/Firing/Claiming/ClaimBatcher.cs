@@ -183,6 +183,8 @@ internal sealed class ClaimBatcher(
                 var dependsOnOthers = record.Runs.HasAttemptToTakeOver(self) || record.Runs.MayBeWoken
                     || record.Ordering.WaitsForEarlierTimes;
                 var waitMs = dependsOnOthers ? AgainMs : IdleMs;
+                if (LostContact.IsBusy(record, nowMs))
+                    waitMs = Math.Min(waitMs, record.BusyUntilMs - nowMs);
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
                 return 0;
             }
@@ -232,7 +234,10 @@ internal sealed class ClaimBatcher(
     private ClaimRun? FindClaim(TaskRecord record, in ScheduleSpec spec, Ownership owners, long nowMs, DueTask turn)
     {
         var calendar = FindCalendar(record, spec);
-        var task = new PlannedTask(record, spec, calendar?.Schedule ?? FindSchedule(record, spec), owners);
+        var task = new PlannedTask(record, spec, calendar?.Schedule ?? FindSchedule(record, spec), owners)
+        {
+            NotBeforeMs = LostContact.IsBusy(record, nowMs) ? nowMs : 0,
+        };
 
         // If the calendar has changed, the task needs a new plan before anything else.
         var claim = calendar is not null && !calendar.HasPlanned(record)
@@ -320,8 +325,9 @@ internal sealed class ClaimBatcher(
         return turn.IsTooLate || _busy.WaitedSinceMs(record, nowMs) != 0;
     }
 
-    private ClaimRun? PlanAsOf(in PlannedTask task, long atMs) =>
-        _planner.Plan(task.Record, task.Spec, task.Schedule, atMs, task.Owners, Outage.EndMs, tasks.Version);
+    private ClaimRun? PlanAsOf(in PlannedTask task, long atMs) => _planner.Plan(
+        task.Record, task.Spec, task.Schedule, Math.Max(atMs, task.NotBeforeMs), task.Owners, Outage.EndMs,
+        tasks.Version);
 
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed, int debts)
     {
@@ -385,7 +391,11 @@ internal sealed class ClaimBatcher(
 
     /// <summary>What all plans for one task in one turn have in common.</summary>
     private readonly record struct PlannedTask(
-        TaskRecord Record, ScheduleSpec Spec, ISchedule? Schedule, Ownership Owners);
+        TaskRecord Record, ScheduleSpec Spec, ISchedule? Schedule, Ownership Owners)
+    {
+        /// <summary>A busy task is never planned as of an earlier time, at which it may have been free.</summary>
+        public long NotBeforeMs { get; init; }
+    }
 }
 
 /// <summary>A task that returns from claiming, whatever the result was.</summary>

@@ -33,7 +33,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         TaskRecord record, in ScheduleSpec spec, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
     {
-        var claim = record.Runs.IsEmpty
+        var claim = record.Runs.IsEmpty && !LostContact.IsBusy(record, nowMs)
             ? PlanIdle(record, spec, schedule, nowMs)
             : PlanBusy(record, record.Runs, spec, schedule, nowMs, owners, outageEndMs, version);
         if (claim is { Action: ClaimAction.Sweep })
@@ -64,7 +64,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         sweep.ExpireAtMs = untilMs;
     }
 
-    /// <summary>Plans for a task that has open runs. The first rule that finds a claim wins.</summary>
+    /// <summary>Plans for a task that has open runs or is busy. The first rule that finds a claim wins.</summary>
     private ClaimRun? PlanBusy(
         TaskRecord record, OpenRuns runs, in ScheduleSpec spec, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
@@ -74,6 +74,12 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             ?? TakeOverLost(record, nowMs, owners);
         if (urgent is not null)
             return urgent;
+        if (LostContact.IsBusy(record, nowMs))
+        {
+            var mayQueue = IsDue(record, nowMs) && !record.Ordering.WaitsForEarlierTimes;
+            return mayQueue ? PlanDue(record, runs, spec, schedule, nowMs) : null;
+        }
+
         if (record.Ordering.WaitsForEarlierTimes)
             return PlanInOrder(record, spec, schedule, nowMs);
 
@@ -210,7 +216,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return _due.PlanDue(Claim(record, ClaimAction.Start), record, spec, schedule, nowMs);
     }
 
-    /// <summary>Handles the next due time while runs are open.</summary>
+    /// <summary>Handles the next due time while runs are open, or the service may still be working.</summary>
     private ClaimRun? PlanDue(
         TaskRecord record, OpenRuns runs, in ScheduleSpec spec, ISchedule? schedule, long nowMs)
     {
@@ -221,11 +227,15 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         // After an outage, Monday's run starts on Wednesday. Tuesday was due before that start, so it was missed, and
         // does not overlap. With fire_all, it waits for its turn. With fire_once, it runs after the queued time.
         var underWay = runs.CountUnderWay();
-        var wasMissed = record.NextRunMs <= FirstClaimedMs(runs);
+        var isBusy = LostContact.IsBusy(record, nowMs);
+        var beganMs = isBusy ? LostContact.BusySinceMs(record) : FirstClaimedMs(runs);
+        var wasMissed = record.NextRunMs <= beganMs;
 
         // A pause has held Monday's retry until Wednesday. Wednesday's run would end it, and so waits for one attempt.
+        // It also waits for the attempt after a lost contact.
         var mayRunBeside = spec.Overlap == Overlap.Allow;
-        if (wasMissed && runs.Any(run => run.IsResumed && !(mayRunBeside && run.IsUnderWay)))
+        if (wasMissed && runs.Any(run =>
+            (run.IsResumed && !(mayRunBeside && run.IsUnderWay)) || LostContact.GoesFirst(record, run)))
             return null;
         if (record.QueuedDueMs != 0)
         {
@@ -235,7 +245,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
                 : _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, spec, schedule, nowMs);
         }
 
-        if (underWay == 0)
+        if (underWay == 0 && !isBusy)
         {
             // The open runs only wait. This start ends those that wait for a retry.
             return _due.PlanDue(Claim(record, ClaimAction.Start), record, spec, schedule, nowMs);

@@ -24,8 +24,8 @@ internal sealed class LostClaims
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
     public bool IsSlotInUse(TaskRecord record, ClaimRun claim)
     {
-        var takesOver = claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries;
-        if (!takesOver || record.Queue is not { Limits.MaxConcurrent: > 0 } || FindSent(record, claim) is not { } run)
+        var hasSlots = record.Queue is { Limits.MaxConcurrent: > 0 };
+        if (!TakesOver(claim) || !hasSlots || FindSent(record, claim) is not { } run)
             return false;
 
         // The queue does not stand still for the whole of a long timeout.
@@ -34,29 +34,36 @@ internal sealed class LostClaims
     }
 
     /// <summary>
-    /// Changes a claim that would send the run again, if the death of its node has lost the contact. The run then waits
-    /// until the timeout is over. That wait never ends a run: if no attempt would fit after it, the claim stays.
+    /// Changes a claim about an attempt whose node has died, if that has lost the contact. The task then waits until
+    /// the timeout is over. The attempt may never have left, so a run that this wait would end is sent at once.
     /// </summary>
     public void WaitOutIfAtWork(TaskRecord record, ClaimRun claim, long nowMs, ClusterVersion version)
     {
-        if (claim.Action is not (ClaimAction.Reclaim or ClaimAction.GiveUp))
+        if (!TakesOver(claim) || FindSent(record, claim) is not { Job: null } run)
             return;
-        if (FindSent(record, claim) is not { Job: null } run || !ClaimRules.MaySendAgain(record, run))
-            return;
+        var busyUntilMs = run.ClaimedMs + record.Definition.TimeoutMs;
         var diedMs = Math.Min(nowMs, AliveUntilMs(run.ClaimedBy));
-        if (diedMs - run.ClaimedMs < AttemptFailure.LostAfterMs || RunEnding.HasNextCome(record, run, version))
+        if (diedMs - run.ClaimedMs < AttemptFailure.LostAfterMs || busyUntilMs <= nowMs)
             return;
 
-        // A claimed attempt can wait for a slot before it is sent.
-        var sentMs = Math.Min(diedMs, run.ClaimedMs + SlowCalls.SlowAfterMs);
-        var retryAtMs = sentMs + record.Definition.TimeoutMs;
-        var withRoom = new RetryTime.Attempt(sentMs + RoomForTurnMs, nowMs) { HasLostContact = true };
-        var counted = run.RetrySinceMs != 0 ? run : run with { RetrySinceMs = run.ClaimedMs };
-        if (retryAtMs <= nowMs || RetryTime.WithinLimits(record, counted, withRoom, retryAtMs + RoomForTurnMs) == 0)
-            return;
+        if (ClaimRules.MaySendAgain(record, run) && busyUntilMs + RoomForTurnMs < LastStartMs(record, run, version))
+            claim.Action = ClaimAction.WaitOut;
+        if (claim.Action == ClaimAction.WaitOut || version.Has(Rule.TasksWaitOutLostCalls))
+            claim.RetryAtMs = claim.Action == ClaimAction.Reclaim ? 0 : busyUntilMs;
+    }
 
-        claim.Action = ClaimAction.WaitOut;
-        claim.RetryAtMs = retryAtMs;
+    private static bool TakesOver(ClaimRun claim) =>
+        claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries;
+
+    /// <summary>Until when a run that waits for its timeout would still get its attempt.</summary>
+    private static long LastStartMs(TaskRecord record, OpenRun run, ClusterVersion version)
+    {
+        var lastMs = RetryWindow.RetryDeadlineOf(record, run);
+        var waitsOut = version.Has(Rule.TasksWaitOutLostCalls);
+        if (!waitsOut && record.RetriesForTime)
+            lastMs = RetryWindow.LastStartMs(record, run, run.RetrySinceMs != 0 ? run.RetrySinceMs : run.ClaimedMs);
+        var nextRunWaits = waitsOut && LostContact.HoldsOtherRuns(record);
+        return nextRunWaits ? lastMs : Math.Min(lastMs, RetryTime.NextRunMs(record, run, version));
     }
 
     private static OpenRun? FindSent(TaskRecord record, ClaimRun claim) =>

@@ -348,7 +348,8 @@ internal sealed class TaskAgenda
 
         // In a named queue, a due run takes the position of its own time. Retries with a budget do not: they are sorted
         // by the times of their retries.
-        var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), claimMs, !ReferenceEquals(task, stored));
+        var needsSlot = NeedsSlot(task) && !LostContact.IsBusy(task, claimMs);
+        var wait = ReadyQueueChoice.WaitOf(task, _self, needsSlot, claimMs, !ReferenceEquals(task, stored));
         if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
         var hasEntered = Enter(id, _choice.Find(_readyQueues, task.Definition, task.Queue, wait), dueMs);
@@ -460,7 +461,8 @@ internal sealed class TaskAgenda
     {
         if (IsOutdated(task))
             return AtOnce;
-        return task.IsWatched ? _tasks.Order.WakeAtMs(task, _self, _noteWait) : task.WakeAtMs(_self);
+        var wakeMs = task.IsWatched ? _tasks.Order.WakeAtMs(task, _self, _noteWait) : task.WakeAtMs(_self);
+        return LostContact.WakeAtMs(task, wakeMs, _self, _nowMs);
     }
 
     /// <summary>Whether the calendar of the task has changed since the task was planned.</summary>

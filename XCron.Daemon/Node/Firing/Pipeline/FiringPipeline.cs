@@ -113,8 +113,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         _sender = new CallbackSender(
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);
-        var retries = new RetryPolicy(_load.Outages, new Random(seeds.Next()));
-        var results = new AttemptResults(tasks, retries, options, time);
+        var results = new AttemptResults(tasks, new Random(seeds.Next()), options, time);
         Maker = new AttemptMaker(check, Attempts, _sender, results, Results, time, metrics, logger);
         Dispatcher = new AttemptDispatcher(tasks, check, Attempts, Maker, options, time, logger, _start);
     }
@@ -159,6 +158,10 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         // Until then, ReplacedExpected is ahead of ReplacedDone. The loop may finish between the first two checks, so
         // OpenAttempts is read again.
         _load.OpenAttempts > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _load.OpenAttempts > 0;
+
+    /// <summary>The same, without the <see cref="AttemptDispatcher.MarkedCalls"/>.</summary>
+    public bool IsBusyWithUnmarked =>
+        Dispatcher.MarkedCalls is > 0 and var marked ? _load.OpenAttempts > marked : IsBusy;
 
     /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
     public bool LacksResources =>

@@ -38,6 +38,9 @@ internal sealed class AttemptDispatcher(
     private readonly OpenCall?[] _calls = new OpenCall?[options.Slots.MaxOpen];
     private bool _isStopping;
 
+    // Guarded by _gate: the runners that still make the attempt that they made when MarkOpenCalls was called.
+    private readonly HashSet<int> _marked = [];
+
     // Guarded by _gate. The timer is set while a call that can become slow may be open.
     private ITimer? _slowTimer;
     private bool _isSlowTimerSet;
@@ -68,6 +71,16 @@ internal sealed class AttemptDispatcher(
         {
             lock (_gate)
                 return _slots.InFlight;
+        }
+    }
+
+    /// <summary>How many of the calls of <see cref="MarkOpenCalls"/> are still open.</summary>
+    public int MarkedCalls
+    {
+        get
+        {
+            lock (_gate)
+                return _marked.Count;
         }
     }
 
@@ -152,6 +165,13 @@ internal sealed class AttemptDispatcher(
     {
         if (_postponed.IsCheckDue())
             CheckSoon();
+    }
+
+    /// <summary>Notes which calls are open now, so that a stop can tell them from later ones.</summary>
+    public void MarkOpenCalls()
+    {
+        lock (_gate)
+            _marked.UnionWith(Enumerable.Range(0, _runners.Length).Except(_idleRunners));
     }
 
     /// <summary>
@@ -340,6 +360,7 @@ internal sealed class AttemptDispatcher(
         lock (_gate)
         {
             _calls[runner]!.End(); // An exception may have left it open.
+            _marked.Remove(runner);
             _slots.Done(target, ticket);
             if (_slots.Shed.Count > 0)
                 inbox.Nudge();

@@ -133,7 +133,7 @@ internal sealed class AttemptMaker(
         if (reply.Kind == ReplyKind.Success && lane.Endpoint.IsDown)
         {
             var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-            inbox.Load.Outages.NoteSuccess(permit.Record!, isFirstAttempt: false, nowMs);
+            inbox.Load.Outages.NoteSuccess(permit.Record!, nowMs);
         }
 
         var change = inbox.Endpoints.End(lane, permit.IsSlow ? null : request, reply, queue);

@@ -18,7 +18,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// retry, and the next due time. Each record that is passed in has the run of the attempt as its
 /// <see cref="TaskRecord.Run"/>. Thread-safe.
 /// </summary>
-internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, FiringOptions options, TimeProvider time)
+internal sealed class AttemptResults(ITaskReader tasks, Random random, FiringOptions options, TimeProvider time)
 {
     private const int ShortErrorCharacters = 40;
 
@@ -27,6 +27,8 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     /// tasks. Otherwise an outage would store the same error page with each task.
     /// </summary>
     private const int ShareOfAnswers = 100;
+
+    private readonly Lock _randomGate = new();
 
     public static FinishAttempt OfRequeued(in AttemptTicket ticket) => new()
     {
@@ -78,7 +80,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     {
         var answer = made.Answer;
         var job = record.Run!.Job;
-        var kind = made.KindOf(definition.TimeoutMs);
+        var kind = made.KindOf(definition.TimeoutMs, tasks.Version.Has(Rule.MoreGatewayErrors));
         var work = answer.IsInDoubt ? Work.InDoubt : answer.IsUnreported ? Work.Unknown : AttemptFailure.WorkOf(kind);
         result.Work = (int)work;
         var hasLostContact = kind == FailureKind.LostContact && job is null;
@@ -90,35 +92,40 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         if (job is not null)
         {
             result.Error = ReportToken.Mask(result.Error, job.Secrets.Span);
-            result.InDoubt = answer.HttpStatus == 0 && made.WasWritten;
+            result.InDoubt = (answer.HttpStatus == 0 && made.WasWritten) || kind == FailureKind.LostContact;
         }
 
         // 410 Gone pauses a periodic task.
         result.Pause = answer.IsGone && definition.Type == TaskType.Periodic;
 
-        // An update during the attempt may have given the task retry.for, or taken it away.
-        var latest = Latest(record);
-        if (latest.Definition.RetryForMs != definition.RetryForMs)
-            definition = EncodedDefinition.Decode(latest.DefinitionBytes);
-
         // The clock may have been set during the attempt.
         var startMs = hasLostContact ? result.EndMs - (long)made.Took.TotalMilliseconds : made.StartMs;
         var failed = new RetryTime.Attempt(startMs, result.EndMs, answer.RetryAfterMs)
         {
-            HasLostContact = hasLostContact,
+            BusyUntilMs = hasLostContact ? startMs + definition.TimeoutMs : 0,
             MayHaveLeftWorker = job is not null && AttemptFailure.MayGoOn(kind, work),
         };
+        if (tasks.Version.Has(Rule.TasksWaitOutLostCalls))
+            result.BusyUntilMs = failed.BusyUntilMs;
+
+        // An update during the attempt may have given the task retry.for, or taken it away.
+        var latest = Latest(record);
+        if (latest.Definition.RetryForMs != definition.RetryForMs)
+            definition = EncodedDefinition.Decode(latest.DefinitionBytes);
         if (!answer.IsFinal)
-            result.RetryAtMs = retries.RetryAtMs(definition, latest, failed, tasks.Version, tasks.HasFallback(latest));
+            result.RetryAtMs = RetryTime.Of(definition, latest, latest.Run!, failed, Chance(), tasks.Version);
         if (result.RetryAtMs != 0 && definition.RetryForMs != 0 && job is null)
-        {
-            var askedMs = failed.EndMs + Math.Min(failed.RetryAfterMs, RetryPolicy.MaxRetryAfterMs);
-            result.EarliestRetryMs = Math.Max(failed.OverMs(latest), askedMs);
-        }
+            result.EarliestRetryMs = failed.EarliestMs(RetryTime.MaxRetryAfterMs);
 
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
         if (result.RetryAtMs != 0 && result.Answer.Length > 0 && !HasRoomFor(result.Answer, latest))
             result.Answer = "";
+    }
+
+    private double Chance()
+    {
+        lock (_randomGate)
+            return random.NextDouble();
     }
 
     /// <summary>A run that has a body keeps one, so an alert can quote the service in any outage.</summary>

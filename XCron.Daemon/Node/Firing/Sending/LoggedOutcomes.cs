@@ -23,7 +23,7 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
 
         // Another node's clock may be ahead.
         var endMs = Math.Min(run.EndMs, time.GetUtcNow().ToUnixTimeMilliseconds());
-        var endsOutage = load.Outages.NoteSuccess(before, isFirstAttempt: !open.IsFailing, endMs);
+        var endsOutage = load.Outages.NoteSuccess(before, endMs);
         load.Endpoints.NoteAnswered(before, open, run, isOwned: tasks.Ownership.Of(before) == self, endsOutage);
         var wasRetry = open.RetrySinceMs != 0;
         if (wasRetry && before.Queue is { Limits.MaxConcurrent: > 0 } queue)

@@ -22,8 +22,8 @@ internal abstract record SendOutcome
         : SendOutcome
     {
         /// <summary>For an attempt that has failed.</summary>
-        public FailureKind KindOf(long timeoutMs) =>
-            AttemptFailure.Of(Answer.HttpStatus, WasWritten, (long)Took.TotalMilliseconds, timeoutMs);
+        public FailureKind KindOf(long timeoutMs, bool countsLateErrors = true) => AttemptFailure.Of(
+            Answer.HttpStatus, WasWritten, (long)Took.TotalMilliseconds, timeoutMs, countsLateErrors);
     }
 
     /// <summary>Not sent: the attempt has ended or belongs to another session. There is nothing to record.</summary>

@@ -140,15 +140,16 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     private bool IsInRetryWindow(TaskRecord task)
     {
         var run = task.Run!;
-        if (!run.IsFailing && !task.RetriesForTime)
+        var isRetried = run.IsFailing || task.RetriesForTime;
+        if (!isRetried && run.Attempt == 1)
             return true;
 
-        var isHeld = run is { IsHeld: true, IsAskedFor: false };
+        var isHeld = isRetried && run is { IsHeld: true, IsAskedFor: false };
         return !isHeld
             && time.GetUtcNow().ToUnixTimeMilliseconds() <= RetryWindow.LastStartMs(task, run, check.Version);
     }
 
-    /// <summary>The deadline does not apply to later attempts, because their run may already have been sent.</summary>
+    /// <summary>A later attempt is not skipped, because its run may already have been sent.</summary>
     private SendOutcome.PastDeadline? CheckDeadline()
     {
         var run = Record.Run!;

@@ -8,23 +8,20 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// Tells a run that fails because its service is down from one that fails by itself. The first gets its retry when the
-/// outage ends, and the second waits longer and longer. This learns from the log, so all nodes see the same outages.
-/// Nothing here is stored. After a restart, the log shows the outages since the last snapshot, and <see cref="Recall"/>
-/// finds the earlier ones. Thread-safe.
+/// Finds the outages of services, whose end gives the waiting runs their retries. This learns from the log, so all
+/// nodes see the same outages. Nothing here is stored. After a restart, the log shows the outages since the last
+/// snapshot, and <see cref="Recall"/> finds the earlier ones. Thread-safe.
 /// </summary>
 /// <remarks>
 /// An outage is of an endpoint or of a whole host. The second matters where each task has a path of its own.
 /// </remarks>
 internal sealed class Outages(ICapacityListener? listener = null)
 {
-    /// <summary>The limit for endpoints, and that for hosts. Further ones have no outages and no bad runs.</summary>
+    /// <summary>The limit for endpoints, and that for hosts. Further ones have no outages.</summary>
     private const int MaxHistories = 4096;
 
     /// <summary>Longer than any wait between two attempts.</summary>
-    private const long ForgetAfterMs = 9 * 3_600_000;
-
-    private const long MaxBadRunWaitMs = 3_600_000;
+    private const long ForgetAfterMs = 3 * 3_600_000;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, OutcomeHistory> _endpoints = [];
@@ -88,7 +85,7 @@ internal sealed class Outages(ICapacityListener? listener = null)
     }
 
     /// <summary>Returns whether the success ends an outage. It may be noted twice.</summary>
-    public bool NoteSuccess(TaskRecord task, bool isFirstAttempt, long endMs)
+    public bool NoteSuccess(TaskRecord task, long endMs)
     {
         if (!_hasHistories)
             return false;
@@ -103,7 +100,7 @@ internal sealed class Outages(ICapacityListener? listener = null)
 
         bool Succeed(Dictionary<uint, OutcomeHistory> histories, uint hash)
         {
-            if (histories.GetValueOrDefault(hash)?.Succeeded(isFirstAttempt, endMs) != true)
+            if (histories.GetValueOrDefault(hash)?.Succeeded(endMs) != true)
                 return false;
             (_ended ??= []).Add(hash);
             return true;
@@ -137,27 +134,6 @@ internal sealed class Outages(ICapacityListener? listener = null)
         }
 
         return task;
-    }
-
-    /// <summary>
-    /// For a run whose attempt has just failed: how long it waits if it fails while others at its URL succeed, or else
-    /// 0. It waits for as long as it has been failing, which doubles its waits.
-    /// </summary>
-    public long BadRunWaitMs(TaskRecord task, OpenRun run, long nowMs)
-    {
-        if (run.LastAttempt is null || run.IsAskedFor)
-            return 0;
-
-        var key = ServiceKey.Of(task.Definition);
-        long sinceMs;
-        lock (_gate)
-            sinceMs = _endpoints.GetValueOrDefault(key.Endpoint)?.BadSinceMs(run) ?? 0;
-        if (sinceMs == 0)
-            return 0;
-
-        // The time that it has waited for a budget or a slot is no evidence against it.
-        var byFailuresMs = RetryTime.UsualMinBackoffMs * Math.Pow(2, run.Failures);
-        return (long)Math.Min(byFailuresMs, Math.Min(nowMs - sinceMs, MaxBadRunWaitMs));
     }
 
     /// <summary>Call this now and then.</summary>

@@ -15,19 +15,12 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
     /// <summary>How fast the runs that have waited are released.</summary>
     private const int RunsPerMs = 2;
 
-    /// <summary>The weight of each first attempt in <see cref="_failureShare"/>.</summary>
-    private const double Weight = 1 / 32.0;
-
-    /// <summary>A run is bad if a healthy one would fail so often with a smaller probability than this.</summary>
-    private const double Improbable = 1e-4;
-
     /// <summary>How long startup runs wait for the result of the one that was sent ahead of them.</summary>
     private const long MaxProbeMs = 2000;
 
     /// <summary>After the last turn of an outage, its runs need this long to be claimed and sent.</summary>
     private const long LastTurnMs = 200;
 
-    private long _firstSuccessMs;
     private long _lastSuccessMs;
 
     // Since when runs have failed and none has succeeded.
@@ -37,9 +30,6 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
     private long _downRuns;
     private long _slowestDownMs;
     private long _newestDownMs;
-
-    // A moving average: how likely a first attempt is to fail.
-    private double _failureShare;
 
     // The runs of a long outage must keep their turns if a short one follows while they catch up.
     private Outage _longest;
@@ -92,20 +82,14 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
     {
         _hasSeenAttempt = true;
         LastFailureMs = Math.Max(LastFailureMs, endMs);
-        if (isFirstAttempt)
-            _failureShare += Weight * (1 - _failureShare);
         if (endMs > _lastSuccessMs)
             AddToOutage(failingSinceMs, isFirstAttempt, busyMs);
     }
 
     /// <summary>Returns whether this success ends an outage.</summary>
-    public bool Succeeded(bool isFirstAttempt, long endMs)
+    public bool Succeeded(long endMs)
     {
         _hasSeenAttempt = true;
-        if (isFirstAttempt)
-            _failureShare -= Weight * _failureShare;
-        if (_firstSuccessMs == 0)
-            _firstSuccessMs = endMs;
         _lastSuccessMs = Math.Max(_lastSuccessMs, endMs);
 
         // A node can be busy with calls that began in the outage for as long as such a call takes to fail.
@@ -134,18 +118,6 @@ internal sealed class OutcomeHistory(OutcomeHistory? host = null)
         }
 
         return 0;
-    }
-
-    /// <summary>
-    /// For a run whose retry has just failed: since when it has failed while others succeed. 0 if none has succeeded
-    /// since its previous attempt, or if so many calls fail that bad luck can explain its failures.
-    /// </summary>
-    public long BadSinceMs(OpenRun run)
-    {
-        if (_lastSuccessMs <= run.LastAttempt!.StartMs || Math.Pow(_failureShare, run.Failures + 1) > Improbable)
-            return 0;
-        var outageEndMs = _latest.HasHeldUp(run) ? _latest.EndMs : _longest.HasHeldUp(run) ? _longest.EndMs : 0;
-        return Math.Max(run.RetrySinceMs, Math.Max(_firstSuccessMs, outageEndMs));
     }
 
     private void AddToOutage(long failingSinceMs, bool isNewRun, long busyMs)

@@ -1,23 +1,23 @@
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Firing.Sending;
-using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Tests.Node.Firing.Sending;
+namespace XCron.Daemon.Tests.State;
 
-internal sealed class RetryPolicyTests
+internal sealed class RetryTimeTests
 {
     private const long End = 1_700_000_000_000;
     private static readonly CallbackAnswer Failed = new() { IsOk = false, HttpStatus = 500 };
-    private readonly RetryPolicy _policy = new(new Outages(), new Random(7));
+    private readonly Random _random = new(7);
 
     [TestCase(0, 1000)]
     [TestCase(1, 2000)]
     [TestCase(2, 4000)]
     [TestCase(3, 8000)]
-    public void The_wait_doubles_within_a_fifth(int failures, double expectedMs)
+    public void With_max_attempts_the_wait_doubles_within_a_fifth(int failures, double expectedMs)
     {
         for (var i = 0; i < 200; i++)
         {
@@ -101,8 +101,9 @@ internal sealed class RetryPolicyTests
     }
 
     private long RetryAtMs(TaskDefinition definition, TaskRecord record, CallbackAnswer answer) =>
-        _policy.RetryAtMs(
-            definition, record, new(End - 10, End, answer.RetryAfterMs), ClusterVersions.Newest, hasFallback: false);
+        RetryTime.Of(
+            definition, record, record.Run!, new(End - 10, End, answer.RetryAfterMs), _random.NextDouble(),
+            ClusterVersions.Newest);
 
     private static TaskRecord Record(int failures) => new()
     {
