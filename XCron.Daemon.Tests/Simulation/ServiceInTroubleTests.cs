@@ -159,7 +159,7 @@ internal sealed class ServiceInTroubleTests : IDisposable
     public void The_run_with_the_fewest_attempts_goes_first_and_none_starves()
     {
         _shop.Respond = static _ => (500, 1);
-        var old = _shop.Create(10, static _ => 0);
+        var old = _shop.Create(20, static _ => 0);
         _shop.Create(400, static _ => 60_000);
 
         _shop.GoOnTo(240_000);

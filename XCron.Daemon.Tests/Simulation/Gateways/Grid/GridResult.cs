@@ -9,11 +9,18 @@ namespace XCron.Daemon.Tests.Simulation.Gateways.Grid;
 internal sealed class GridResult
 {
     public const string Header = "task\twork\ttrouble\ttasks\tgateway\tnodes\t"
-        + "done\tlost\tskipped\tbeside\tlate_s\tdelay_s\tstarts\tcalls\tlast_call_s";
+        + "done\tlost\tskipped\tbeside\tlate_s\tdelay_s\tstarts\tcalls\tlast_call_s\tfirst_calls";
+
+    private const int MaxShownCalls = 10;
+
+    // The first calls of the first task, in seconds: the time of the run, and the start of the call.
+    private readonly string _firstCalls;
 
     public GridResult(GridCell cell, List<GridCall> calls, List<GridWork> work)
     {
         Cell = cell;
+        _firstCalls = string.Join(' ', calls.Where(static call => call.Task == 0).Take(MaxShownCalls)
+            .Select(static call => FormattableString.Invariant($"{call.DueMs / 1000}@{call.StartMs / 1000.0:0.#}")));
         var untilMs = cell.Task.HasOneRun ? long.MaxValue : cell.TroubleToMs + (10 * MinuteMs);
         var callsOfRuns = calls.Where(call => call.DueMs <= untilMs).GroupBy(static call => (call.Task, call.DueMs))
             .ToList();
@@ -63,7 +70,8 @@ internal sealed class GridResult
     public long LastCallMs { get; }
 
     public override string ToString() => string.Join(
-        '\t', Cell, Done, Lost, Skipped, Beside, LateMs / 1000, DelayMs / 1000, Starts, Calls, LastCallMs / 1000);
+        '\t', Cell, Done, Lost, Skipped, Beside, LateMs / 1000, DelayMs / 1000, Starts, Calls, LastCallMs / 1000,
+        _firstCalls);
 
     /// <summary>A task with @delay has no fixed times, so only its first run is certain.</summary>
     private int TimesOf(int task, long untilMs) =>
