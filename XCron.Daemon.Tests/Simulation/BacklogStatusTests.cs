@@ -173,12 +173,16 @@ internal sealed class BacklogStatusTests
         Assert.That(Alerts(), Does.Contain("runs_retrying"));
     }
 
-    // Retries with fewer failures go first, so its third failure comes near the end of the backlog.
+    // Retries with fewer failures go first, so its third failure comes near the end of the backlog. One more price
+    // every ten seconds shows that the service works.
     [Test]
     public void A_price_that_keeps_failing_is_told_after_its_third_failure()
     {
         _cluster.World.Target.Shop = call => call.Story == 1 || call.StartMs < _dueMs + 5000 ? (502, 100) : (200, 2000);
         Create(300, InQueue);
+        _cluster.Ask("createTask", 0, $$$"""
+            {"type":1,"format":"*/10 * * * * *","name":"{{{Shop}}}301","callback":{"url":"http://shop1.test/301"}}
+            """);
 
         var calls = _cluster.History.Calls;
         _cluster.GoOnUntil(() => calls.Exists(static call => call is { Story: 1, Attempt: 3 }), 400_000);

@@ -97,8 +97,9 @@ internal sealed class DownTargetTests : IDisposable
 
     private void CheckBounds()
     {
+        // A retry with a deadline counts twice shortly before its time, because the deadline has a timer of its own.
         foreach (var ((what, count), limit) in _most.Zip(
-            (int[])[Due, _options.MaxConcurrent, _options.MaxResultsWaiting, Due + Others]))
+            (int[])[Due, _options.MaxConcurrent, _options.MaxResultsWaiting, Due + Dated + Others]))
         {
             Assert.That(count, Is.AtMost(limit), what);
         }
@@ -158,15 +159,15 @@ internal sealed class DownTargetTests : IDisposable
             Assert.That(brief.Count(static record => record.Phase == TaskPhase.Failed), Is.EqualTo(Brief));
     }
 
-    /// <summary>What could not start before its deadline is skipped and recorded so; what could is retried.</summary>
+    /// <summary>What could not start before its deadline is skipped. The others are retried only until then.</summary>
     private void CheckDated(TaskRecord[] dated)
     {
         foreach (var record in dated)
         {
             var calls = CallsOf(record);
-            Assert.That(record.Phase, Is.EqualTo(calls.Count > 0 ? TaskPhase.Completed : TaskPhase.Expired));
+            Assert.That(record.Phase, Is.EqualTo(calls.Count > 0 ? TaskPhase.Failed : TaskPhase.Expired));
             if (calls.Count > 0)
-                Assert.That(calls[0].StartMs, Is.AtMost(_dueMs + DeadlineMs));
+                Assert.That(calls[^1].StartMs, Is.AtMost(_dueMs + DeadlineMs));
             else
                 Assert.That(record.LastRun!.Status, Is.EqualTo(RunStatus.Skipped));
         }

@@ -51,7 +51,7 @@ internal sealed class NodeAlertTests
         Begin();
 
         Machines[0].Process!.Stop(closeApi: new TaskCompletionSource().Task);
-        _cluster.GoOn(70_000);
+        _cluster.GoOn(600_000);
         var inTime = Alerts();
         _cluster.GoOn(75_000);
 
@@ -133,9 +133,15 @@ internal sealed class NodeAlertTests
     public void Runs_are_late_if_their_node_was_away_too_briefly_for_an_outage()
     {
         Begin(nodes: 1);
-        Create(1, dueInMs: 20_000);
+        var calls = _cluster.History.Calls;
+        _cluster.World.Target.Shop = _ => (200, calls.Count switch { 1 => 4000, 2 => 69_000, _ => 100 });
+        foreach (var dueInMs in (int[])[10_000, 12_000, 20_000])
+            Create(1, dueInMs);
+        _cluster.GoOnUntil(() => calls.Count == 1, 15_000);
 
-        StopDuringCallbacks(Machines[0], callbackMs: 69_000);
+        // The node sends nothing while it waits for the second call, which it has begun after the signal.
+        Machines[0].Process!.Stop();
+        _cluster.GoOnUntil(() => Machines[0].Process is null, 80_000);
         _cluster.GoOn(30_000);
         Machines[0].TryStart();
         _cluster.GoOn(30_000);

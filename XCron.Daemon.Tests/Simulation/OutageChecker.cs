@@ -86,7 +86,14 @@ internal sealed class OutageChecker(History history, OutageWorkload workload, Si
                     + OutageWorkload.ShortForMs,
             _ => long.MaxValue,
         };
-        return call.StartMs - SkewMs > lastMs && !history.HadClockFaults && !WasAsked(call.Story, "retryRun");
+        if (call.StartMs - SkewMs <= lastMs || history.HadClockFaults || WasAsked(call.Story, "retryRun"))
+            return false;
+
+        // One attempt may come after retry.for, if the one before it has lost contact. None may after a deadline.
+        var earlier = _calls[call.Story].TakeWhile(other => other != call).TakeLast(2).ToList();
+        var hasHadIt = earlier is [{ HungUpMs: not 0 }, var latest] && latest.StartMs - SkewMs > lastMs;
+        return OutageWorkload.KindOf(call.Story) == OrderKind.Sale || earlier is not [.., { HungUpMs: not 0 }]
+            || hasHadIt;
     }
 
     private bool IsLost(long atMs) => workload.Lost.FromMs <= atMs && atMs <= workload.Lost.ToMs;

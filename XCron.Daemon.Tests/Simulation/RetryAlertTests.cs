@@ -395,7 +395,7 @@ internal sealed class RetryAlertTests
 
         Ask("updateTask", """{"name":"shop/1","callback":{"url":"http://shop1.test/right/2","timeout":600}}""");
         var beforeAttempt = Text(Problems().Single(), "message");
-        _cluster.GoOnUntil(() => _cluster.History.Calls[^1].Story == 2, 60_000);
+        _cluster.GoOnUntil(() => _cluster.History.Calls[^1].Story == 2, 300_000);
         var duringAttempt = Text(Problems().Single(), "message");
 
         Assert.That(

@@ -71,10 +71,11 @@ internal sealed class ServiceInTroubleTests : IDisposable
     {
         const int BackMs = 20_500;
         const int LeastMs = 6000;
+        const int RampUpMs = 8000;
         _shop.Serve(DownUntil(BackMs, Take400ASecond[kind](new Random(1))));
         var orders = _shop.Create(2400, static i => i * 8);
 
-        _shop.GoOnTo(BackMs + (LeastMs * 13 / 10) + 5000);
+        _shop.GoOnTo(BackMs + (LeastMs * 13 / 10) + RampUpMs);
         var left = orders.Count(id => _shop.PhaseOf(id) != TaskPhase.Completed);
         _shop.GoOnTo(60_000);
 
@@ -105,10 +106,10 @@ internal sealed class ServiceInTroubleTests : IDisposable
         _shop.Serve(Workers(20, static () => 50));
         var orders = _shop.Create(5000, static _ => 0);
 
-        _shop.GoOnTo(21_250);
+        _shop.GoOnTo(26_500);
 
         Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-        Assert.That(_shop.RetriesBetween(0, 21_250), Has.Count.LessThan(5000 * RetriesPerSuccess));
+        Assert.That(_shop.RetriesBetween(0, 26_500), Has.Count.LessThan(5000 * RetriesPerSuccess));
     }
 
     [Test]

@@ -135,6 +135,17 @@ internal sealed class GatewayTests
         Assert.That(Judge(plan).Work, Has.Count.EqualTo(20 + 180));
     }
 
+    [Test]
+    public void A_sale_begins_before_its_end_is_due_if_the_service_hangs_for_40_minutes([Range(1, 3)] int seed)
+    {
+        var plan = new GatewayPlan(Nginx, Nodes: 1, 65 * MinuteMs) { Seed = seed }
+            .AddSale(20, startMs: 0, endMs: HourMs).AddDowntime(0, 40 * MinuteMs, isMachineOff: true);
+
+        var starts = Judge(plan).Work.FindAll(static work => work.Run.After is null);
+
+        Assert.That(starts.Select(static work => work.StartMs), Has.Exactly(20).Items.And.All.LessThan(56 * MinuteMs));
+    }
+
     /// <summary>At 112 s, the next attempt fails between the start of the alert and its message.</summary>
     [Test]
     public void A_person_hears_of_a_gateway_that_gave_up_just_before_an_outage([Values(105, 112, 118)] int dueSeconds)
