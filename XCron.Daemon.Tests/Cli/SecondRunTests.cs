@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Contract;
-using XCron.Daemon.State;
 using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Cli;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Jobs.DayWorld;
 
 namespace XCron.Daemon.Tests.Jobs;

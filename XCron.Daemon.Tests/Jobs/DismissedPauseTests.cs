@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using XCron.Daemon.State;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;

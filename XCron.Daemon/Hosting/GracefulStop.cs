@@ -4,7 +4,6 @@ using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text.Errors;
-using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
 

@@ -5,7 +5,6 @@ using System.Text.Json;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Apply;
 

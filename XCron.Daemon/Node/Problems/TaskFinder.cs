@@ -1,11 +1,9 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Problems;
 

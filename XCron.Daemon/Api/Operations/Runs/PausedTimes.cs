@@ -1,5 +1,4 @@
 using XCron.Daemon.Planning;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Views;
 using XCron.Proto.Tasks;
