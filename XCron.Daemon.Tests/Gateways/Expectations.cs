@@ -79,8 +79,8 @@ internal sealed class Expectations(ServiceRecord record)
     }
 
     /// <summary>
-    /// Unless contact was lost, a run is on time. After trouble, it may have waited for half of its age, and for at most
-    /// five minutes.
+    /// Unless contact was lost, a run is on time. After trouble, it may have waited for half of its age, and for at
+    /// most five minutes.
     /// </summary>
     private string? Promptly(WantedRun run)
     {

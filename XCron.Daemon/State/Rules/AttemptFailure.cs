@@ -14,7 +14,7 @@ internal static class AttemptFailure
     /// </summary>
     public const long LostAfterMs = 10_000;
 
-    /// <summary>After this time, any 5xx may be a gateway's. Azure's App Service gives up with 500 after 230 s.</summary>
+    /// <summary>From then on, any 5xx may be a gateway's. Azure's App Service answers 500 after 230 s.</summary>
     private const long AnyErrorLosesAfterMs = 120_000;
 
     /// <summary>The timer of a gateway, or our own, can fire a little early.</summary>

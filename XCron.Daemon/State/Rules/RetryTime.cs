@@ -77,7 +77,7 @@ internal static class RetryTime
         return !countsWorkers || run.UnknownAttempts + 1 < UsualAttempts;
     }
 
-    /// <summary>The wait that no limit shortens: the timeout, Retry-After, and a backoff that the task has set.</summary>
+    /// <summary>The wait that no limit shortens: the timeout, Retry-After, and the task's own backoff.</summary>
     private static long EarliestMs(TaskDefinition definition, OpenRun run, Attempt failed, double chance)
     {
         if (definition.RetryForMs != 0)

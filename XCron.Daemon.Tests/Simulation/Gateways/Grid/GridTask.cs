@@ -39,7 +39,7 @@ internal sealed record GridTask(string Name, string Format, int PeriodMs = 0, st
         new("long-job-deadline", Nightly, Options: $$"""{ {{LongJob}}, "deadline": 1500 }"""),
     ];
 
-    /// <summary>The last word of its follower's format, which is empty for successes. Null without a follower.</summary>
+    /// <summary>The last word of its follower's format: empty for successes, null without a follower.</summary>
     public string? Follower { get; init; }
 
     /// <summary>Whether all tasks of the cell share a queue with one slot.</summary>

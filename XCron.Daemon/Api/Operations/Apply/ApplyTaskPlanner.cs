@@ -42,7 +42,6 @@ internal sealed class ApplyTaskPlanner
     // By name: the valid tasks of the request, the pruned tasks, and the tasks that only follow a rename.
     private readonly Dictionary<string, PlannedItem> _tasks = new(StringComparer.Ordinal);
 
-
     // By name: the results of DepthOf.
     private readonly Dictionary<string, int> _depths = new(StringComparer.Ordinal);
 
