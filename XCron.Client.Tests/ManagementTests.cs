@@ -281,6 +281,7 @@ internal sealed class ManagementTests
             new() { TaskName = "owes", Status = XCronRunStatus.Outstanding }, static run => run.Id is null);
 
         var one = await Client.DismissAsync("owes", owed.ScheduledTime);
+        var dismissedUpTo = TimeProvider.System.GetUtcNow();
         var all = await Client.DismissUntilAsync("owes", owed.ScheduledTime + Hour);
         var note = (await Client.QueryAsync("owes"))!.Json.GetProperty("pause_note").GetString();
         var resumed = await Client.ResumeAsync("owes");
@@ -288,7 +289,7 @@ internal sealed class ManagementTests
         using var _ = Assert.EnterMultipleScope();
         Assert.That(owed.OutstandingSince, Is.EqualTo(owed.ScheduledTime + options.DoneWithin));
         Assert.That((one.Dismissed, all.Outstanding, note), Is.EqualTo((1, 0, "银行维护")));
-        Assert.That(resumed.RunsNow, Is.Null, "all its times are dismissed");
+        Assert.That(resumed.RunsNow, Is.Null.Or.GreaterThan(dismissedUpTo), "only a later second can be due");
         Assert.That((await Client.ResumeAsync("catches-up")).RunsNow, Is.GreaterThan(owed.ScheduledTime));
         Assert.That(await Client.ResumeAsync("owes"), Is.EqualTo(new XCronResumed(0, null)));
     }

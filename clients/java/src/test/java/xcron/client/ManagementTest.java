@@ -319,10 +319,13 @@ public class ManagementTest {
             run -> !run.getId().isPresent()).getScheduledTime();
 
         assertEquals(1, client.dismiss("owes", owed).getDismissed());
+        Instant dismissedUpTo = Instant.now();
         assertEquals(0, client.dismissUntil("owes", owed.plus(HOUR)).getOutstanding());
         assertEquals("银行维护", client.query("owes").get().getJson().path("pause_note").asText());
         assertTrue(client.resume("catches-up").getRunsNow().get().isAfter(owed));
-        assertEquals(Optional.empty(), client.resume("owes").getRunsNow());
+        assertTrue(
+            client.resume("owes").getRunsNow().map(dismissedUpTo::isBefore).orElse(true),
+            "only a later second can be due");
     }
 
     @Test
