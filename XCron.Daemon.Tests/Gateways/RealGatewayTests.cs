@@ -102,11 +102,15 @@ internal sealed class RealGatewayTests
         service.Expect(second, NightSeconds);
         service.Expect(month);
 
+        // A night comes every minute here, and the test cannot wait out the default timeout of ten minutes.
+        var settle = FromReadme(service, first, InShanghai(first, "s '* * * * *'"));
+        settle["callback"]!["timeout"] = 60;
+
         var deployment = service.DeployAsync(untilMs: dueMs + DeploymentMs);
         await CreateAsync(
             nodes[0],
             FromReadme(service, price, $"{dueMs / 1000}"),
-            FromReadme(service, first, InShanghai(first, "s '* * * * *'")),
+            settle,
             FromReadme(service, month, InShanghai(month, "s m H d '* *'")));
         await deployment;
 

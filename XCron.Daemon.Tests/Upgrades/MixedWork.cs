@@ -95,7 +95,8 @@ internal sealed class MixedWork(DaemonProcess node, CallbackReceiver receiver, C
 
     private async Task<Callback> StartJobAsync()
     {
-        var runId = (await RunAsync("job")).GetProperty("run_id").GetString();
+        var run = await node.CallAsync("runTask", """{"name":"job","extra":true}""");
+        var runId = run.GetProperty("run_id").GetString();
         await Eventually.HoldsAsync(
             () => Task.FromResult(receiver.Callbacks.Any(callback => callback.RunId == runId)),
             () => $"{runId} was not sent");
