@@ -324,8 +324,8 @@ public class ManagementTest {
         assertEquals("银行维护", client.query("owes").get().getJson().path("pause_note").asText());
         assertTrue(client.resume("catches-up").getRunsNow().get().isAfter(owed));
         assertTrue(
-            client.resume("owes").getRunsNow().map(dismissedUpTo::isBefore).orElse(true),
-            "only a later second can be due");
+            "only a later second can be due",
+            client.resume("owes").getRunsNow().map(dismissedUpTo::isBefore).orElse(true));
     }
 
     @Test
